@@ -1,14 +1,13 @@
 // The commands of package.json: `node .scripts/dev.mjs test packages/wal`. Any Node can read this
 // file, so that one that is too old gets a sentence in place of a syntax error.
 import { spawn, spawnSync } from "child_process";
-import { readFileSync, statSync, writeFileSync } from "fs";
+import { statSync } from "fs";
 import { fileURLToPath } from "url";
+import { requireNode } from "./launch.js";
 
 const root = fileURLToPath(new URL("../", import.meta.url));
 const modules = "node_modules";
 const compiler = `${modules}/typescript/bin/tsc`;
-// Node runs the sources themselves: see test/support/typescript.
-const sources = ["--conditions=@quorate/source", "--import=./test/support/typescript/register.mjs"];
 
 /**
  * Environment for tests. More certificates cost each of their many processes a tenth of a second,
@@ -27,8 +26,6 @@ for (const name of Object.keys(testEnvironment)) {
 const commands = {
   start: async (given) => {
     await build();
-    // Its process would stay for as long as the member, and a moment longer.
-    await (await import("esbuild")).stop();
     const { start } = await import("./start.mjs");
     process.exit(await start(given));
   },
@@ -73,27 +70,21 @@ const commands = {
     if (_PACOTE_NO_PREPARE_ && npm_config_global === "true" && npm_config_install_links !== "true")
       fail("Cannot install globally from a git URL: add --install-links to the npm command.");
     await build();
-    const { copyPackages } = await import("./package.mjs");
-    copyPackages();
   },
   format: async () => {
     await install();
-    const { outdatedManifests } = await import("./package.mjs");
-    for (const { path, text } of outdatedManifests()) writeFileSync(root + path, text);
     await node([`${modules}/oxfmt/bin/oxfmt`]);
   },
   lint: async () => {
-    await prepare();
-    const { outdatedManifests } = await import("./package.mjs");
-    for (const { path } of outdatedManifests())
-      fail(`Derived fields of ${path} are out of date: run npm run format, then npm install.`);
+    await install();
     await node([`${modules}/oxfmt/bin/oxfmt`, "--check"]);
-    await node([`${modules}/oxlint/bin/oxlint`, "--tsconfig=test/tsconfig.json"]);
+    await node([`${modules}/oxlint/bin/oxlint`]);
     await node([`${modules}/knip/bin/knip.js`, "--no-progress", "--no-config-hints"]);
   },
   types: async () => {
-    await prepare();
-    await node([compiler, "-p", "test/tsconfig.json"]);
+    await install();
+    await node([compiler]);
+    await node([compiler, "-p", "packages/console/src/page"]);
   },
 };
 
@@ -144,22 +135,15 @@ async function test(tiers, given) {
  * @param {string[]} given
  */
 async function program(path, given) {
-  await (path.startsWith("test/simulation/") ? prepare() : build());
-  await node([...sources, path, ...given]);
+  await (path.startsWith("test/simulation/") ? install() : build());
+  await node([path, ...given]);
 }
 
-/** Installs what the lock file names where that has changed, and builds all packages. */
-async function prepare() {
-  await install();
-  await node([compiler, "-b"]);
-}
-
-/** Prepares, and makes of the commands what starts quickly. */
+/** Installs what the lock file names where that has changed, and makes dist. */
 async function build() {
-  await prepare();
-  (await import("./stamp.mjs")).stampCommit();
-  const { bundleConsole, bundlePrograms } = await import("./bundle.mjs");
-  await Promise.all([bundlePrograms(), bundleConsole()]);
+  await install();
+  // In a process of its own, whose memory does not stay for as long as the programs.
+  await node([".scripts/build.ts"]);
 }
 
 async function install() {
@@ -216,14 +200,6 @@ function endWithParent() {
     clearInterval(timer);
     process.kill(process.pid, "SIGTERM");
   }, 200).unref();
-}
-
-function requireNode() {
-  const wanted = JSON.parse(readFileSync(root + "package.json", "utf8")).engines.node;
-  if (Number.parseInt(process.versions.node) >= Number(wanted.replace(">=", ""))) return;
-  fail(
-    `Cannot run on Node ${process.versions.node}: Quorate needs Node ${wanted} (see https://nodejs.org).`,
-  );
 }
 
 /**

@@ -2,7 +2,6 @@
 import { createHash } from "node:crypto";
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { copyPackages } from "../package.mjs";
 import { stageClient } from "./client.mjs";
 import { debianLack, makeDebianPackage } from "./debian.mjs";
 import { imageLack, makeImage } from "./image.mjs";
@@ -71,7 +70,6 @@ function makeArchive() {
 }
 
 async function makeNpmPackages() {
-  copyPackages();
   for (const cwd of [root, await stageClient(join(work, "client"))])
     run("npm", ["pack", "--loglevel=error", "--pack-destination", output], { cwd });
 }

@@ -1,8 +1,7 @@
 /** The routes of all programs, from the tables that they serve. */
 import { services } from "@quorate/api";
 import { connect } from "@quorate/client";
-import { siteFolder } from "@quorate/console";
-import { type ConsoleOptions, createConsole } from "@quorate/console/internal";
+import { type ConsoleOptions, createConsole } from "@quorate/console";
 import { createMemberMetrics } from "@quorate/telemetry";
 import type { Route, Router } from "@quorate/http";
 import { NodeClock, NodeFileSystem, noopLogger as logger } from "@quorate/platform";
@@ -47,7 +46,7 @@ export async function httpRoutes(): Promise<Readonly<Record<string, readonly Rou
   const { server, metricsServer } = createHttpServer(context, metrics, options);
   const files = new NodeFileSystem();
   const guard = { allowedHosts: [], corsOrigins: [] };
-  await using pages = await createConsole({ ...({} as ConsoleOptions), client, guard, siteFolder });
+  await using pages = await createConsole({ ...({} as ConsoleOptions), client, guard });
   const routes = {
     http: [...(server.listeners("request")[0] as Router).routes, ...pages.router.routes],
     metrics: (metricsServer.listeners("request")[0] as Router).routes,

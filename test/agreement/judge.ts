@@ -1,5 +1,5 @@
 /** Judges a day by the comparison of `quoratectl rules verify`. */
-import { compareAlerts, compareValues } from "@quorate/rule-tools/internal";
+import { compareAlerts, compareValues } from "@quorate/rule-tools";
 import { evaluate } from "../support/prometheus.ts";
 import { daySeconds, isIn, type Job, type Slot } from "./plan.ts";
 import type { Day } from "./play.ts";

@@ -7,9 +7,8 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { connect } from "@quorate/client";
-import { siteFolder } from "@quorate/console";
-import { createConsole } from "@quorate/console/internal";
-import { loadReaders } from "@quorate/operations/readers";
+import { createConsole } from "@quorate/console";
+import { loadReaders } from "@quorate/operations";
 import { NodeClock } from "@quorate/platform";
 import { TermHistory } from "../../packages/member/src/consensus/term-history.ts";
 import { freePorts } from "../support/free-port.ts";
@@ -57,7 +56,7 @@ test("the store has the readers and the price of series, and the console finds t
   await using anonymous = connect({ endpoints: client.endpoints });
   const tls = () => Promise.resolve(undefined);
   await using pages = await createConsole({
-    ...{ client: anonymous, siteFolder, guard: { allowedHosts: ["*"], corsOrigins: [] } },
+    ...{ client: anonymous, guard: { allowedHosts: ["*"], corsOrigins: [] } },
     ...{ tls, anonymousTls: tls, now: Date.now, logError: assert.fail },
   });
   const server = createServer(pages.router);

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { PlacementStore } from "@quorate/aggregator/placement";
+import { PlacementStore } from "@quorate/aggregator";
 import { RuleStore } from "@quorate/rule-store";
 import { parseRules, planChanges } from "@quorate/rules";
 import { startAgent } from "../support/agent-process.ts";

@@ -187,7 +187,7 @@ function writeProgram(name: string, program: string): void {
 let checked: Promise<unknown> | undefined;
 
 function checkPrograms(): Promise<unknown> {
-  const config = { extends: "../../../test/tsconfig.json", include: ["*.ts"] };
+  const config = { extends: "../../../tsconfig.json", include: ["*.ts"], exclude: [] };
   // An example may show a name that it does not use.
   const compilerOptions = { rootDir: "../../..", noUnusedLocals: false, incremental: false };
   writeFileSync(join(programs, "tsconfig.json"), JSON.stringify({ ...config, compilerOptions }));

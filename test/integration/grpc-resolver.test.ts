@@ -4,9 +4,13 @@ import { after, test } from "node:test";
 import { promisify } from "node:util";
 import * as grpc from "@grpc/grpc-js";
 import { connect } from "@quorate/client";
-import { Catalog, CatalogWriter, type ServiceDefinition } from "@quorate/registry";
-import { registerResolver } from "@quorate/registry/grpc-js";
-import { startTestCluster } from "@quorate/server/testing";
+import {
+  Catalog,
+  CatalogWriter,
+  registerResolver,
+  type ServiceDefinition,
+} from "@quorate/registry";
+import { startTestCluster } from "@quorate/server";
 import { until } from "../support/deadline.ts";
 
 const cluster = await startTestCluster();

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { test } from "node:test";
 import { connect } from "@quorate/client";
-import { startTestCluster } from "@quorate/server/testing";
+import { startTestCluster } from "@quorate/server";
 import { ChildProgram } from "../support/child-program.ts";
 import { until } from "../support/deadline.ts";
 
@@ -40,7 +40,7 @@ test("invalid options are rejected", async () => {
 for (const ending of ["is killed", "forgets to close it"]) {
   test(`a cluster ignores ETCD_* and goes with a process that ${ending}`, async () => {
     const script = `
-      import { startTestCluster } from "@quorate/server/testing";
+      import { startTestCluster } from "@quorate/server";
       const { directory, endpoints } = await startTestCluster();
       console.log(JSON.stringify([directory, ...endpoints]));
       process.stdin.resume();`;

@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { appendFileSync } from "node:fs";
-import type { Diagnosis } from "@quorate/operations/doctor";
+import type { Diagnosis } from "@quorate/operations";
 import { timeOf } from "../compatibility/scrapes.ts";
 import { ChildProgram } from "../support/child-program.ts";
 import { eventually, run, write } from "./node.ts";

@@ -22,7 +22,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test, type TestContext } from "node:test";
-import { checkRules, readExpressions, type VerifiedQuery } from "@quorate/operations/advice";
+import { checkRules, readExpressions, type VerifiedQuery } from "@quorate/operations";
 import { analyzeExpression, type PlacedExpression } from "@quorate/rule-tools";
 import { type AggregationDefinition, parseMetric, parseRules } from "@quorate/rules";
 import { Harness } from "../../packages/aggregator/test/aggregate/harness.ts";

@@ -4,7 +4,7 @@ import { Resolver } from "node:dns/promises";
 import { join } from "node:path";
 import { after, describe, test } from "node:test";
 import { connect } from "@quorate/client";
-import type { AggregatorStatus } from "@quorate/placement/internal";
+import type { AggregatorStatus } from "@quorate/placement";
 import { RuleStore } from "@quorate/rule-store";
 import { parseRules, planChanges } from "@quorate/rules";
 import {

@@ -1,5 +1,5 @@
 import { noopCounter, noopGauge, noopHistogram } from "@quorate/platform";
-import type { MemberMeter } from "@quorate/server/member";
+import type { MemberMeter } from "@quorate/server";
 
 const snapshots = { begin: () => undefined, end: () => undefined };
 

@@ -1,7 +1,5 @@
-import type { Client } from "@quorate/client";
-import { StoreGuard } from "@quorate/client/internal";
-import { ConsulApi, notServed } from "@quorate/consul-api";
-import { findsOn } from "@quorate/consul-api/internal";
+import { type Client, StoreGuard } from "@quorate/client";
+import { ConsulApi, findsOn, notServed } from "@quorate/consul-api";
 import { DnsServer } from "@quorate/dns";
 import {
   anyone,
@@ -17,12 +15,13 @@ import { type Logger, messageOf, NodeFileSystem } from "@quorate/platform";
 import type { Environment } from "@quorate/program";
 import {
   Catalog,
+  catalogParts,
   type CheckDefinition,
+  followHistory,
   HistoryRecorder,
   LocalNode,
   type NodeDirectory,
 } from "@quorate/registry";
-import { catalogParts, followHistory } from "@quorate/registry/internal";
 import { collectProcessMetrics, type Instruments, MetricRegistry } from "@quorate/telemetry";
 import { agentCatalogue } from "./agent-catalogue.ts";
 import { createAgentMetrics } from "./agent-metrics.ts";

@@ -1,9 +1,15 @@
 import { isDeepStrictEqual } from "node:util";
-import { LinkedSignal, messageOf, sleep } from "@quorate/platform";
-import { randomMillis } from "@quorate/platform/internal";
-import type { Check, CheckDefinition, LocalNode, Status } from "@quorate/registry";
-import { hasResult, maxCheckMillis } from "@quorate/registry/internal";
-import { type ProbeResult, Thresholds } from "@quorate/registry/probes";
+import { LinkedSignal, messageOf, randomMillis, sleep } from "@quorate/platform";
+import {
+  type Check,
+  type CheckDefinition,
+  hasResult,
+  type LocalNode,
+  maxCheckMillis,
+  type ProbeResult,
+  type Status,
+  Thresholds,
+} from "@quorate/registry";
 import { ProbeDeadline } from "./probe-deadline.ts";
 import { probeOf, type Prober, type RunProbe } from "./prober.ts";
 

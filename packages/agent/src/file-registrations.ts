@@ -1,9 +1,12 @@
 import { isDeepStrictEqual } from "node:util";
 import { HttpError } from "@quorate/http";
-import { messageOf, sleep } from "@quorate/platform";
-import { FailureLog } from "@quorate/platform/internal";
-import type { CheckDefinition, LocalNode, ServiceDefinition } from "@quorate/registry";
-import { concealedOf } from "@quorate/registry/internal";
+import { FailureLog, messageOf, sleep } from "@quorate/platform";
+import {
+  type CheckDefinition,
+  concealedOf,
+  type LocalNode,
+  type ServiceDefinition,
+} from "@quorate/registry";
 import type { Scripts } from "./prober.ts";
 import {
   type Declared,

@@ -3,8 +3,7 @@
  * same on every agent: Prometheus scrapes all agents for their own metrics, but one or two for
  * these.
  */
-import type { Caller } from "@quorate/consul-api";
-import { finds } from "@quorate/consul-api/internal";
+import { type Caller, finds } from "@quorate/consul-api";
 import { type Call, HttpError } from "@quorate/http";
 import {
   type Catalog,
@@ -12,8 +11,8 @@ import {
   type Instance,
   parseTargetQuery,
   scrapeTarget,
+  zoneOf,
 } from "@quorate/registry";
-import { zoneOf } from "@quorate/registry/internal";
 import { createMetricsHandler, type ExposedMetric, type Sample } from "@quorate/telemetry";
 import { instanceCatalogue } from "./agent-catalogue.ts";
 import { servicesFor, stateOf } from "./scrape-targets.ts";

@@ -3,11 +3,9 @@
  * It has the states that the alerts need, and no tag, metadata or address.
  */
 import { createHash } from "node:crypto";
-import type { Caller } from "@quorate/consul-api";
-import { finds } from "@quorate/consul-api/internal";
+import { type Caller, finds } from "@quorate/consul-api";
 import { type Call, HttpError } from "@quorate/http";
-import type { Catalog, Instance } from "@quorate/registry";
-import { isProgram } from "@quorate/registry/internal";
+import { type Catalog, type Instance, isProgram } from "@quorate/registry";
 import { createMetricsHandler, type ExposedMetric, type Sample } from "@quorate/telemetry";
 import { instanceCatalogue } from "./agent-catalogue.ts";
 import { instancesPerStep, requireFreshCatalog, stateSamplesOf } from "./instance-series.ts";

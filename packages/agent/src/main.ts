@@ -1,9 +1,8 @@
 /** The command `quorate-agent`. */
 import { connectToStore, createHttp2Channel } from "@quorate/client";
 import { type Logger, tuneV8 } from "@quorate/platform";
-import { tracingOf } from "@quorate/program/internal";
-import { runService, type Service } from "@quorate/program/service";
-import { startActiveTracing } from "@quorate/telemetry/internal";
+import { runService, type Service, tracingOf } from "@quorate/program";
+import { startActiveTracing } from "@quorate/telemetry";
 import { Agent } from "./agent.ts";
 import { openDataDirectory } from "./data-directory.ts";
 import { type AgentOptions, commandLine } from "./options.ts";

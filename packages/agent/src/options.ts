@@ -9,6 +9,7 @@ import {
   address,
   choice,
   count,
+  defineService,
   duration,
   guardSettings,
   keyPrefix,
@@ -18,15 +19,20 @@ import {
   logLevel,
   parseAddress,
   parsed,
+  type ServiceCommandLine,
   storeSettings,
   text,
   toggle,
+  tracingSettings,
+  type TracingValues,
   withListenTls,
 } from "@quorate/program";
-import { tracingSettings, type TracingValues } from "@quorate/program/internal";
-import { defineService, type ServiceCommandLine } from "@quorate/program/service";
-import { foreignFormats, type ForeignSource } from "@quorate/registry";
-import { AllowedTargets, firstAddress } from "@quorate/registry/probes";
+import {
+  AllowedTargets,
+  firstAddress,
+  foreignFormats,
+  type ForeignSource,
+} from "@quorate/registry";
 
 /** Settings of an agent; `--help` describes them. */
 export interface AgentOptions extends StoreConnection, GuardSettings, TracingValues {

@@ -1,19 +1,20 @@
 import { messageOf } from "@quorate/platform";
 import type { Environment } from "@quorate/program";
-import { type AgentProbe, type CheckDefinition, type LocalNode, worstOf } from "@quorate/registry";
 import {
   type ActiveProbe,
+  type AgentProbe,
   type AllowedTargets,
+  catalogParts,
+  type CheckDefinition,
+  concealedOf,
+  type ConcealedProbe,
+  type LocalNode,
+  nodeItself,
   type ProbeResult,
   runProbe,
-} from "@quorate/registry/probes";
-import {
-  catalogParts,
-  type ConcealedProbe,
-  concealedOf,
-  nodeItself,
   runScript,
-} from "@quorate/registry/internal";
+  worstOf,
+} from "@quorate/registry";
 
 /** A script check as a service file declares it. Its command is never stored. */
 export interface Script {

@@ -1,8 +1,7 @@
-import { type Client, LeaseLostError } from "@quorate/client";
-import { programReporter, RefusalAnnouncer } from "@quorate/client/internal";
+import { type Client, LeaseLostError, programReporter, RefusalAnnouncer } from "@quorate/client";
 import { messageOf, sleep, within } from "@quorate/platform";
 import { versionText } from "@quorate/program";
-import { type AgentReport, agentReportPrefix } from "@quorate/registry/internal";
+import { type AgentReport, agentReportPrefix } from "@quorate/registry";
 import type { AgentOptions } from "./options.ts";
 import type { SelfExamination } from "./self-examination.ts";
 

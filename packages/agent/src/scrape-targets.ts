@@ -1,8 +1,8 @@
-import type { Caller } from "@quorate/consul-api";
-import { finds } from "@quorate/consul-api/internal";
+import { type Caller, finds } from "@quorate/consul-api";
 import { type Call, HttpError, respondWithText } from "@quorate/http";
 import {
   type Catalog,
+  catalogParts,
   hostPortOf,
   type Instance,
   isInMaintenance,
@@ -10,7 +10,6 @@ import {
   type Service,
   targetGroups,
 } from "@quorate/registry";
-import { catalogParts } from "@quorate/registry/internal";
 
 /** The health of an instance, with maintenance as a state of its own. */
 export function stateOf(instance: Instance): Instance["status"] | "maintenance" {

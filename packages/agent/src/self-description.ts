@@ -1,5 +1,5 @@
 /** How an agent describes itself to Consul's clients. */
-import type { StandIn } from "@quorate/registry/internal";
+import type { StandIn } from "@quorate/registry";
 import type { AgentOptions } from "./options.ts";
 
 /** The ports in use. */

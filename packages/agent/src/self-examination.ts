@@ -1,9 +1,12 @@
 import { compare, EtcdError, op } from "@quorate/client";
-import type { ConsulApi } from "@quorate/consul-api";
-import { findsOn } from "@quorate/consul-api/internal";
+import { type ConsulApi, findsOn } from "@quorate/consul-api";
 import { codeOf, messageOf } from "@quorate/platform";
-import { CatalogError, type LocalNode } from "@quorate/registry";
-import type { AgentProblemCode, AgentReport } from "@quorate/registry/internal";
+import {
+  type AgentProblemCode,
+  type AgentReport,
+  CatalogError,
+  type LocalNode,
+} from "@quorate/registry";
 
 /** Something that has happened once, and is reported for a while. */
 export type Incident = "skipped-probe" | "dropped-connection" | "denied" | "truncated" | "alias";

@@ -4,13 +4,12 @@ import { join } from "node:path";
 import {
   type CheckRegistration,
   parseCheck,
+  parseHclAsJson,
   parseService,
   type ServiceRegistration,
 } from "@quorate/consul-api";
-import { parseHclAsJson } from "@quorate/consul-api/internal";
 import { codeOf, decodeText, messageOf } from "@quorate/platform";
-import type { CheckDefinition } from "@quorate/registry";
-import type { AllowedTargets } from "@quorate/registry/probes";
+import type { AllowedTargets, CheckDefinition } from "@quorate/registry";
 import type { Script } from "./prober.ts";
 import { refuseMisspeltDeclaration, toRequests } from "./service-file-forms.ts";
 

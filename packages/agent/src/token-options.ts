@@ -1,8 +1,7 @@
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { ConsulApiOptions } from "@quorate/consul-api";
-import { decodeSecret, type Logger, messageOf } from "@quorate/platform";
-import { Reloadable } from "@quorate/platform/internal";
+import { decodeSecret, type Logger, messageOf, Reloadable } from "@quorate/platform";
 import type { AgentOptions } from "./options.ts";
 
 /**

@@ -1,6 +1,6 @@
 import { context, SpanKind, trace, type Tracer } from "@opentelemetry/api";
 import type { Call, Route, RouteTable } from "@quorate/http";
-import { endSpan, inTraceOf } from "@quorate/platform/tracing";
+import { endSpan, inTraceOf } from "@quorate/platform";
 
 /** Gives each request a span. It is named after its route, since a path may hold a key. */
 export function traceRoutes(table: RouteTable, tracer: Tracer): RouteTable {

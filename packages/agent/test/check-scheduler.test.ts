@@ -2,8 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseCheck } from "@quorate/consul-api";
 import { SeededRandom, SimScheduler, SimTimers } from "../../../test/support/sim/index.ts";
-import type { CheckDefinition, LocalNode, Status } from "@quorate/registry";
-import type { ProbeResult } from "@quorate/registry/probes";
+import type { CheckDefinition, LocalNode, ProbeResult, Status } from "@quorate/registry";
 import { CheckScheduler } from "../src/check-scheduler.ts";
 
 const failure = { status: "critical", output: "down" } as const;

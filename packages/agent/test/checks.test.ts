@@ -10,15 +10,15 @@ import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { Server as GrpcServer, ServerCredentials, status as grpcStatus } from "@grpc/grpc-js";
 import { parseCheck } from "@quorate/consul-api";
-import type { Status } from "@quorate/registry";
 import {
   type ActiveProbe,
   AllowedTargets,
   type ProbeResult,
   runProbe,
+  runScript,
+  type Status,
   Thresholds,
-} from "@quorate/registry/probes";
-import { runScript } from "@quorate/registry/internal";
+} from "@quorate/registry";
 import { probeOf as runProbeOf } from "../src/prober.ts";
 
 const probeOf = (check: object) =>

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { AllowedTargets } from "@quorate/registry/probes";
+import { AllowedTargets } from "@quorate/registry";
 import { parseServiceFiles } from "../src/service-files.ts";
 
 const parseFile = (name: string, text: string) =>

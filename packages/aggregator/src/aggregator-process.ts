@@ -1,15 +1,21 @@
 import type { ServerResponse } from "node:http";
 import { pipeline as pipe } from "node:stream/promises";
-import { programReporter, type StoreGuard } from "@quorate/client/internal";
+import { programReporter, type StoreGuard } from "@quorate/client";
 import { versionText } from "@quorate/program";
 import { collectProcessMetrics, MetricRegistry } from "@quorate/telemetry";
-import { anyone, guardOf, HttpError, HttpListener, type Route, route } from "@quorate/http";
-import { layoutWarnings } from "@quorate/operations/rules";
+import {
+  anyone,
+  createApp,
+  guardOf,
+  HttpError,
+  HttpListener,
+  type Route,
+  route,
+} from "@quorate/http";
+import { layoutWarnings } from "@quorate/operations";
 import { Matcher, RuleStore, type RuleView } from "@quorate/rule-store";
 import type { RuleSet } from "@quorate/rules";
-import { presencePrefix } from "@quorate/placement/internal";
-import { createApp } from "@quorate/http/express";
-import { shardSetPrefix, shardSetWriter } from "@quorate/placement";
+import { presencePrefix, shardSetPrefix, shardSetWriter } from "@quorate/placement";
 import { aggregatorCatalogue } from "./aggregator-metrics.ts";
 import { roomOfProcess } from "./capacity.ts";
 import { collectMetrics } from "./collect-metrics.ts";

@@ -3,8 +3,8 @@
  * size of the process, which swings with garbage and does not shrink when series end.
  */
 import { getHeapStatistics } from "node:v8";
-import type { CapacityStatus } from "@quorate/placement/internal";
-import { memoryLimitBytes } from "@quorate/platform/internal";
+import type { CapacityStatus } from "@quorate/placement";
+import { memoryLimitBytes } from "@quorate/platform";
 import type { SeriesTable } from "./series/series-table.ts";
 
 /** The limits of one process. */

@@ -1,5 +1,4 @@
-import { isOwnedAt } from "@quorate/placement";
-import type { PoolStatus } from "@quorate/placement/internal";
+import { isOwnedAt, type PoolStatus } from "@quorate/placement";
 import type { SkipReason } from "@quorate/samples";
 import type { Instruments } from "@quorate/telemetry";
 import type { aggregatorCatalogue } from "./aggregator-metrics.ts";

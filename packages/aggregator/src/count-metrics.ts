@@ -1,4 +1,4 @@
-import type { SeriesCounts } from "@quorate/placement/internal";
+import type { SeriesCounts } from "@quorate/placement";
 import type { Instruments } from "@quorate/telemetry";
 import type { aggregatorCatalogue } from "./aggregator-metrics.ts";
 

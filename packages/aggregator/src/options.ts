@@ -8,6 +8,7 @@ import {
   addressOf,
   choice,
   count,
+  defineService,
   duration,
   guardSettings,
   keyPrefix,
@@ -15,14 +16,15 @@ import {
   listenTlsSettings,
   logLevel,
   parsed,
+  type ServiceCommandLine,
   storeSettings,
   text,
   toggle,
+  tracingSettings,
+  type TracingValues,
   url,
   withListenTls,
 } from "@quorate/program";
-import { tracingSettings, type TracingValues } from "@quorate/program/internal";
-import { defineService, type ServiceCommandLine } from "@quorate/program/service";
 import { aloneId, aloneProblems, ownEndpoint } from "./alone/settings.ts";
 import { defaultMaxSeries, roomOfProcess } from "./capacity.ts";
 import { type CountOptions, countProblems, countSettings } from "./counts/count-settings.ts";

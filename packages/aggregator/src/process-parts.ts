@@ -2,8 +2,7 @@
 import { readFile } from "node:fs/promises";
 import type { ServerResponse } from "node:http";
 import type { ConnectionOptions } from "node:tls";
-import { type Client, EtcdError } from "@quorate/client";
-import { StoreGuard } from "@quorate/client/internal";
+import { type Client, EtcdError, StoreGuard } from "@quorate/client";
 import {
   anyone,
   healthRoutes,
@@ -14,9 +13,8 @@ import {
   route,
   type RouteTable,
 } from "@quorate/http";
-import { aggregationRuleRoutes, checkM3Change } from "@quorate/operations/api";
-import { PlacementStore } from "@quorate/placement";
-import { routerPrefix } from "@quorate/placement/internal";
+import { aggregationRuleRoutes, checkM3Change } from "@quorate/operations";
+import { PlacementStore, routerPrefix } from "@quorate/placement";
 import { type Deferred, type FileSystem, type Logger, parseFields } from "@quorate/platform";
 import { ruleRoutes, RuleStore } from "@quorate/rule-store";
 import { createMetricsHandler, type MetricRegistry } from "@quorate/telemetry";

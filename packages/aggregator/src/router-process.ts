@@ -1,8 +1,11 @@
-import { programReporter, type StoreGuard } from "@quorate/client/internal";
-import { anyone, guardOf, HttpListener, type Route, route } from "@quorate/http";
-import { createApp } from "@quorate/http/express";
-import { shardSetPrefix, shardSetWriter } from "@quorate/placement";
-import { routerPrefix, type RouterStatus } from "@quorate/placement/internal";
+import { programReporter, type StoreGuard } from "@quorate/client";
+import { anyone, createApp, guardOf, HttpListener, type Route, route } from "@quorate/http";
+import {
+  routerPrefix,
+  type RouterStatus,
+  shardSetPrefix,
+  shardSetWriter,
+} from "@quorate/placement";
 import { versionText } from "@quorate/program";
 import { Matcher } from "@quorate/rule-store";
 import { collectProcessMetrics, MetricRegistry } from "@quorate/telemetry";

@@ -5,7 +5,7 @@
  */
 import type { IncomingMessage } from "node:http";
 import type { Access } from "@quorate/http";
-import { type AggregatorStatus, redactStatus } from "@quorate/placement/internal";
+import { type AggregatorStatus, redactStatus } from "@quorate/placement";
 import { type Timers, within } from "@quorate/platform";
 import { statusDeadlineMillis } from "./status.ts";
 

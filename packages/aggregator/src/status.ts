@@ -4,7 +4,7 @@ import {
   type CapacityStatus,
   type ReceiverStatus,
   splitHistogramsWarning,
-} from "@quorate/placement/internal";
+} from "@quorate/placement";
 import { type Clock, redactUrl } from "@quorate/platform";
 import type { Matcher } from "@quorate/rule-store";
 import { formatDuration } from "@quorate/rules";

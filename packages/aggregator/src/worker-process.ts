@@ -8,7 +8,7 @@
  * ```
  */
 import cluster from "node:cluster";
-import { workerPlacement } from "@quorate/placement/internal";
+import { workerPlacement } from "@quorate/placement";
 import { deferred } from "@quorate/platform";
 import { AggregatorProcess } from "./aggregator-process.ts";
 import { SeriesTaps } from "./input/series-taps.ts";

@@ -1,7 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { createPlacement, type Placement, settle, shardOf } from "@quorate/placement";
-import { splitHistogramsWarning, upgradePlacement } from "@quorate/placement/internal";
+import {
+  createPlacement,
+  type Placement,
+  settle,
+  shardOf,
+  splitHistogramsWarning,
+  upgradePlacement,
+} from "@quorate/placement";
 import { parseMetric } from "@quorate/rules";
 import { encodeLabels } from "@quorate/samples";
 import { decodePlacement, encodePlacement } from "../../placement/src/stored-form.ts";

@@ -1,7 +1,6 @@
 /** Whole instances on a simulated clock, with a store and a network in memory. */
 import assert from "node:assert/strict";
-import { connect } from "@quorate/client";
-import type { ChannelFactory } from "@quorate/client/sim";
+import { type ChannelFactory, connect } from "@quorate/client";
 import { deferred, onAbort, type Timers } from "@quorate/platform";
 import {
   SeededRandom,

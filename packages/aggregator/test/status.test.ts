@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { redactStatus } from "@quorate/placement/internal";
+import { redactStatus } from "@quorate/placement";
 import type { LayoutWatch } from "../src/remote-write/layout-watch.ts";
 import { Status } from "../src/status.ts";
 import { type Instance, Replicas } from "./replicas.ts";

@@ -48,7 +48,7 @@ function emitImports(schema: PackageSchema, body: string): string {
   const readerNames = ["emptyBytes", "Reader"].filter(isUsed);
   const writerNames = [...sizeFunctions, "Writer"].filter(isUsed);
   const lines = [
-    `import { ${readerNames.join(", ")} } from "@quorate/encoding/internal";`,
+    `import { ${readerNames.join(", ")} } from "@quorate/encoding";`,
     `import { ${writerNames.join(", ")} } from "../writer.ts";`,
   ];
   for (const [packageName, typeNames] of foreignTypes(schema)) {

@@ -2,20 +2,18 @@ import { once } from "node:events";
 import { isIPv6, Server } from "node:net";
 import { hostname } from "node:os";
 import {
+  callOptionNames,
   type CallOptions,
+  checkOptions,
   type Client,
+  explainRefusal,
   InvalidOptionsError,
+  tlsFailureOf,
   TransportError,
 } from "@quorate/client";
-import {
-  callOptionNames,
-  checkOptions,
-  explainRefusal,
-  tlsFailureOf,
-} from "@quorate/client/internal";
 import { Deadline, LinkedSignal, type Logger, messageOf, sleep, within } from "@quorate/platform";
 import { type Registration, type RegistrationEvent, Registry } from "@quorate/recipes";
-import { firstAddress } from "@quorate/registry/probes";
+import { firstAddress } from "@quorate/registry";
 import { Matcher, type MatcherOptions } from "@quorate/rule-store";
 import { Caller, type FetchOptions } from "./caller.ts";
 import { AppMetrics } from "./metrics.ts";

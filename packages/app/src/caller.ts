@@ -4,13 +4,13 @@ import { codeOf, within } from "@quorate/platform";
 import {
   Catalog,
   CatalogError,
+  catalogParts,
   hasTags,
   hostPortOf,
   type Instance,
   NoInstanceError,
   Picker,
 } from "@quorate/registry";
-import { catalogParts } from "@quorate/registry/internal";
 import type { AppMetrics } from "./metrics.ts";
 import { hasStream, isOwnFault, optionsOf, redirected, targetOf } from "./requests.ts";
 

@@ -12,12 +12,19 @@ import {
   connectToStore,
   createHttp2Channel,
   InvalidOptionsError,
+  type OptionNames,
+  optionProblems,
   type StoreConnection,
 } from "@quorate/client";
-import { optionProblems, type OptionNames } from "@quorate/client/internal";
 import { escapeControls, type Logger, messageOf, noopLogger } from "@quorate/platform";
-import { type Environment, readVariables, storeSettings, text, toValues } from "@quorate/program";
-import { readProfile } from "@quorate/program/file";
+import {
+  type Environment,
+  readProfile,
+  readVariables,
+  storeSettings,
+  text,
+  toValues,
+} from "@quorate/program";
 
 /** A server of `node:http`, as Express' `listen` returns it, or any other of `node:net`. */
 export type ServiceServer = Server &

@@ -7,26 +7,28 @@
  * relies on the fencing token.
  */
 import {
+  callOptionNames,
   type CallOptions,
+  checkOptions,
   type Client,
   ClientClosedError,
   EtcdError,
   InvalidArgumentError,
+  isRefusal,
   type Txn,
 } from "@quorate/client";
-import { callOptionNames, checkOptions, isRefusal } from "@quorate/client/internal";
 import {
   Backoff,
   codeOf,
   Deadline,
   deferred,
+  inBackground,
   LinkedSignal,
   type Logger,
   messageOf,
   sleep,
   within,
 } from "@quorate/platform";
-import { inBackground } from "@quorate/platform/tracing";
 import {
   Election,
   Mutex,

@@ -1,6 +1,5 @@
 import { services } from "@quorate/api";
-import { NodeClock, NodeRandom, NodeTimers } from "@quorate/platform";
-import { inBackground } from "@quorate/platform/tracing";
+import { inBackground, NodeClock, NodeRandom, NodeTimers } from "@quorate/platform";
 
 import { concatBytes, toBytes, type Bytes } from "./bytes.ts";
 import type { ClusterChoice } from "./identity/cluster-choice.ts";

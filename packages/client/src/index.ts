@@ -1,44 +1,18 @@
-export { Client, connect, type CompactOptions, type KvClient } from "./client.ts";
-export { connectToStore, type StoreConnection } from "./store-connection.ts";
-export type { AuthOptions, TlsOptions } from "./identity/credentials.ts";
-export type {
-  CallOptions,
-  ClientOptions,
-  KeepaliveOptions,
-  WatchBufferOptions,
-} from "./options.ts";
-export type { Bytes } from "./bytes.ts";
-export { prefixEnd, type KeyRange } from "./calls/key-range.ts";
-export { KeyValue, type Header } from "./calls/key-value.ts";
-export type { RangeOptions, RangeResult } from "./calls/range-request.ts";
-export type { PageOptions, RangePage } from "./calls/pager.ts";
+export { catalogParts, deputyCount, services, type TxnRequest } from "@quorate/api";
+export { onAbort } from "@quorate/platform";
+export { type Bytes, toBytes, toText } from "./bytes.ts";
+export { type KeyRange, prefixEnd } from "./calls/key-range.ts";
+export { type Header, KeyValue } from "./calls/key-value.ts";
 export {
-  op,
   type DeleteOptions,
   type DeleteResult,
+  op,
   type Operation,
   type PutOptions,
   type PutResult,
 } from "./calls/operation.ts";
-export {
-  compare,
-  Txn,
-  type CompareOperator,
-  type Comparison,
-  type ResultsOf,
-  type TxnResult,
-} from "./calls/txn.ts";
-export type { Watcher, WatchBatch, WatchEvent, WatchOptions } from "./watches/watcher.ts";
-export {
-  Mirror,
-  type MirrorChange,
-  type MirrorListener,
-  type MirrorOptions,
-  type MirrorUpdate,
-} from "./watches/mirror.ts";
-export type { HoldOptions, LeaseClient, LeaseGrant, LeaseTimeToLive } from "./leases/lease.ts";
-export type { Lease } from "./leases/lease-holder.ts";
-export type { LeaseReference } from "./leases/lease-reference.ts";
+export type { PageOptions, RangePage } from "./calls/pager.ts";
+export type { RangeOptions, RangeResult } from "./calls/range-request.ts";
 export type {
   AuthClient,
   ClusterClient,
@@ -50,36 +24,87 @@ export type {
   ServiceCalls,
 } from "./calls/service-calls.ts";
 export {
+  compare,
+  type CompareOperator,
+  type Comparison,
+  type ResultsOf,
+  Txn,
+  type TxnResult,
+} from "./calls/txn.ts";
+export { Client, type CompactOptions, connect, type KvClient } from "./client.ts";
+export {
+  type BidiCall,
+  type BidiListener,
+  CallError,
+  type CallSettings,
+  type Channel,
+  type ChannelCall,
+  type ServerStreamCall,
+} from "./endpoints/channel.ts";
+export { tlsFailureOf } from "./endpoints/connect-failure.ts";
+export { parseEndpoint } from "./endpoints/endpoint-address.ts";
+export {
+  type CallFailure,
   ClientClosedError,
   EtcdError,
   InvalidArgumentError,
   InvalidOptionsError,
+  type LeaseLossReason,
   LeaseLostError,
   ServerError,
+  type ServerErrorCode,
   StoreReplacedError,
   TransportError,
+  type TransportErrorCode,
   WatchCanceledError,
   WatchCompactedError,
-  type CallFailure,
-  type LeaseLossReason,
-  type ServerErrorCode,
-  type TransportErrorCode,
 } from "./errors.ts";
-export { toBytes, toText } from "./bytes.ts";
-export { callOptionsOf } from "./options.ts";
-
-// For other packages only. These stay because they were released; new ones go into internal.ts.
-export {
-  /** @deprecated Import it from `@quorate/platform`. */
-  onAbort,
-} from "@quorate/platform";
 export { createHttp2Channel } from "./http2/http2-channel.ts";
-export { WatchAge } from "./watches/watch-age.ts";
+export type { AuthOptions, TlsOptions } from "./identity/credentials.ts";
+export { RefusalAnnouncer } from "./identity/refusal-announcer.ts";
+export { explainRefusal, FirstRead, isRefusal } from "./identity/refusal.ts";
+export { askAuthRevision, StoreGuard } from "./identity/store-guard.ts";
+export { acceptStore, readHistory } from "./identity/store-history.ts";
 export {
   formatInstance,
+  type Instance,
   instanceProblems,
   isSameInstance,
   isServiceName,
   parseInstance,
-  type Instance,
 } from "./instance.ts";
+export { withJsonForm } from "./json-form.ts";
+export { LeaseBatches } from "./leases/lease-batches.ts";
+export type { Lease } from "./leases/lease-holder.ts";
+export type { LeaseReference } from "./leases/lease-reference.ts";
+export {
+  holdOptionNames,
+  type HoldOptions,
+  type LeaseClient,
+  type LeaseGrant,
+  type LeaseTimeToLive,
+} from "./leases/lease.ts";
+export { checkChoice, checkOptions, type OptionNames, optionProblems } from "./option-names.ts";
+export {
+  callOptionNames,
+  type CallOptions,
+  callOptionsOf,
+  type ClientOptions,
+  type KeepaliveOptions,
+  type WatchBufferOptions,
+} from "./options.ts";
+export { type CarriedLeases, PartFollower } from "./parts/part-follower.ts";
+export { PartTable } from "./parts/part-table.ts";
+export { type ProgramReport, programReporter } from "./program-report.ts";
+export type { ResolvedOptions } from "./resolved-options.ts";
+export type { ChannelFactory, Runtime } from "./runtime.ts";
+export { connectToStore, type StoreConnection } from "./store-connection.ts";
+export {
+  Mirror,
+  type MirrorChange,
+  type MirrorListener,
+  type MirrorOptions,
+  type MirrorUpdate,
+} from "./watches/mirror.ts";
+export { WatchAge } from "./watches/watch-age.ts";
+export type { WatchBatch, Watcher, WatchEvent, WatchOptions } from "./watches/watcher.ts";

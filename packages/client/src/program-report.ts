@@ -1,6 +1,6 @@
 import { X509Certificate } from "node:crypto";
 import { readFile } from "node:fs/promises";
-import { type PlainSettings, plainSettings } from "@quorate/platform/internal";
+import { type PlainSettings, plainSettings } from "@quorate/platform";
 import type { StoreConnection } from "./store-connection.ts";
 
 /**

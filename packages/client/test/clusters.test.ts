@@ -7,8 +7,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { services, wireErrors } from "@quorate/api";
-import { createHttp2Channel, StoreReplacedError } from "@quorate/client";
-import { askAuthRevision, StoreGuard } from "@quorate/client/internal";
+import {
+  askAuthRevision,
+  createHttp2Channel,
+  StoreGuard,
+  StoreReplacedError,
+} from "@quorate/client";
 import { NodeFileSystem } from "@quorate/platform";
 
 import { TcpProxy } from "../../../test/support/tcp-proxy.ts";

@@ -3,14 +3,16 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { services } from "@quorate/api";
-import { connect, Mirror, type ClientOptions } from "@quorate/client";
 import {
-  CallError,
   type BidiCall,
   type BidiListener,
+  CallError,
   type CallSettings,
   type Channel,
-} from "@quorate/client/sim";
+  type ClientOptions,
+  connect,
+  Mirror,
+} from "@quorate/client";
 import { deferred, within } from "@quorate/platform";
 import {
   SeededRandom,

@@ -3,8 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { services, wireErrors, type WireErrorCode } from "@quorate/api";
-import { connect, type ClientOptions } from "@quorate/client";
-import { CallError, type Channel } from "@quorate/client/sim";
+import { CallError, type Channel, type ClientOptions, connect } from "@quorate/client";
 import { SimClock, SimScheduler, SimTimers } from "../../../test/support/sim/index.ts";
 import { Backoff } from "@quorate/platform";
 

@@ -3,8 +3,14 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { services, wireErrors } from "@quorate/api";
-import { connect, LeaseLostError, type Client, type Lease } from "@quorate/client";
-import { CallError, type Channel } from "@quorate/client/sim";
+import {
+  CallError,
+  type Channel,
+  type Client,
+  connect,
+  type Lease,
+  LeaseLostError,
+} from "@quorate/client";
 import { SimClock, SimScheduler, SimTimers } from "../../../test/support/sim/index.ts";
 
 import { createGrpcJsChannel } from "../src/endpoints/grpc-js-channel.ts";

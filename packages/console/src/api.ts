@@ -4,11 +4,14 @@
  * A key is written as text. `\xNN` stands for a byte that is not part of a visible character, and
  * `\\` for a backslash.
  */
-import type { RouterSummary } from "@quorate/operations/aggregators";
-import type { DryRunResult, suggest } from "@quorate/operations/advice";
-import type { SetAside } from "@quorate/operations/readers";
-import type { AppliedFile } from "@quorate/operations/rules";
-import type { AggregatorStatus } from "@quorate/placement/internal";
+import type {
+  AppliedFile,
+  DryRunResult,
+  RouterSummary,
+  SetAside,
+  suggest,
+} from "@quorate/operations";
+import type { AggregatorStatus } from "@quorate/placement";
 
 /** One page of a long list. */
 export interface Page<Item> {
@@ -258,8 +261,8 @@ export interface RuleChange {
   readonly rules: readonly { readonly op: "add" | "change" | "delete"; readonly name: string }[];
 }
 
-export type { DryRunResult, MetricDetails, SeriesExplanation } from "@quorate/operations/advice";
-export type { AppliedFile, ChangedRule } from "@quorate/operations/rules";
+export type { DryRunResult, MetricDetails, SeriesExplanation } from "@quorate/operations";
+export type { AppliedFile, ChangedRule } from "@quorate/operations";
 
 /**
  * A report as text. @deprecated No route responds with it any more: the page renders typed results.

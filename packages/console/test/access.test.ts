@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { test } from "node:test";
 import { connect, prefixEnd } from "@quorate/client";
-import type { AccessView, TokensPage } from "@quorate/console/internal";
+import type { AccessView, TokensPage } from "@quorate/console";
 import { startMemberInProcess } from "../../../test/support/member-in-process.ts";
 
 test("only root changes users and tokens or gets a backup, also where the store signs its tokens", async () => {

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect } from "@quorate/client";
 import { HttpListener } from "@quorate/http";
-import { workerShardSets } from "@quorate/placement/internal";
+import { workerShardSets } from "@quorate/placement";
 import { startMemberInProcess } from "../../../test/support/member-in-process.ts";
 import { SimulatedStore } from "../../rule-store/test/simulated-store.ts";
 import { ArrivalSampler } from "../src/server/arrival-sampler.ts";

@@ -1,7 +1,6 @@
 import type { IncomingMessage } from "node:http";
 import { EtcdError } from "@quorate/client";
-import { type Access, HttpError, respondWithText, type RouteTable } from "@quorate/http";
-import { targetOf } from "@quorate/http/internal";
+import { type Access, HttpError, respondWithText, type RouteTable, targetOf } from "@quorate/http";
 import { FileSystemError } from "@quorate/platform";
 import { CatalogError, type CheckDefinition, type LocalNode } from "@quorate/registry";
 import { defaultAclRoot } from "./acl/acl-rows.ts";

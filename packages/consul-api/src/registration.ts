@@ -1,15 +1,16 @@
 /** Services and checks as Consul's clients and files describe them. */
 import { HttpError } from "@quorate/http";
-import type {
-  AgentProbe,
-  CheckDefinition,
-  Locality,
-  NamedPort,
-  Probe,
-  ServiceDefinition,
-  Status,
+import {
+  type AgentProbe,
+  type CheckDefinition,
+  type Locality,
+  maxCheckMillis,
+  type NamedPort,
+  type Probe,
+  publicDetailsOf,
+  type ServiceDefinition,
+  type Status,
 } from "@quorate/registry";
-import { maxCheckMillis, publicDetailsOf } from "@quorate/registry/internal";
 import { z } from "zod";
 import { duration, fields, flag, parseWith, text } from "./consul-json.ts";
 

@@ -3,13 +3,13 @@ import { createHash } from "node:crypto";
 import {
   agentCheckId,
   type Check,
+  concealedOf,
   type Instance,
   type Locality,
   type NamedPort,
   type Node,
   type ServiceDefinition,
 } from "@quorate/registry";
-import { concealedOf } from "@quorate/registry/internal";
 
 /** A value of a response. */
 export type Shape = Readonly<Record<string, unknown>>;

@@ -10,11 +10,17 @@
  */
 import { isUtf8 } from "node:buffer";
 import type { IncomingMessage } from "node:http";
-import { type AuthOptions, type Client, compare, EtcdError, op } from "@quorate/client";
-import { askAuthRevision, tlsFailureOf } from "@quorate/client/internal";
+import {
+  askAuthRevision,
+  type AuthOptions,
+  type Client,
+  compare,
+  EtcdError,
+  op,
+  tlsFailureOf,
+} from "@quorate/client";
 import { type Access, HttpError, targetOf } from "@quorate/http";
-import { messageOf, onAbort, sleep, within } from "@quorate/platform";
-import { FailureLog } from "@quorate/platform/internal";
+import { FailureLog, messageOf, onAbort, sleep, within } from "@quorate/platform";
 import { AclRows } from "./acl/acl-rows.ts";
 import { Authorizer, checksOfRules, type DefaultPolicy } from "./acl/authorizer.ts";
 import type { Caller } from "./acl/caller.ts";

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { connect } from "@quorate/client";
-import { AclRows, AclWriter, anonymousId, dnsId, initIdPrefix } from "@quorate/consul-api/internal";
+import { AclRows, AclWriter, anonymousId, dnsId, initIdPrefix } from "@quorate/consul-api";
 import { freePorts } from "../../../test/support/free-port.ts";
 import { startMemberInProcess } from "../../../test/support/member-in-process.ts";
 import { quoratectl } from "./host.ts";

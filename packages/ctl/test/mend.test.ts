@@ -2,8 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { connect } from "@quorate/client";
-import { saveReaders } from "@quorate/operations/readers";
-import { applyFile, parseNamespaceRules } from "@quorate/operations/rules";
+import { applyFile, parseNamespaceRules, saveReaders } from "@quorate/operations";
 import { RuleStore } from "@quorate/rule-store";
 import { startMemberInProcess } from "../../../test/support/member-in-process.ts";
 import { atStore } from "./at-store.ts";

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, test } from "node:test";
-import { parseInstant } from "@quorate/operations/text";
+import { parseInstant } from "@quorate/operations";
 import {
   command,
   type Group,

@@ -11,8 +11,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { connect } from "@quorate/client";
-import { readExpressions } from "@quorate/operations/advice";
-import { forgetReaders, foundOf, loadReaders, saveReaders } from "@quorate/operations/readers";
+import {
+  forgetReaders,
+  foundOf,
+  loadReaders,
+  readExpressions,
+  saveReaders,
+} from "@quorate/operations";
 import { startMemberInProcess } from "../../../test/support/member-in-process.ts";
 import { atStore } from "./at-store.ts";
 

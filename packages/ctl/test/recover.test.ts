@@ -6,7 +6,7 @@ import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { recoverySocketName } from "@quorate/snapshot/internal";
+import { recoverySocketName } from "@quorate/snapshot";
 import { planRecovery } from "../../member/src/recovery/plan.ts";
 import { quoratectl } from "./host.ts";
 

@@ -5,10 +5,14 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { test } from "node:test";
 import { type Client, connect } from "@quorate/client";
-import { aggregatorSettings, dryRun } from "@quorate/operations/advice";
-import { saveReaders } from "@quorate/operations/readers";
-import { applyFile, parseNamespaceRules } from "@quorate/operations/rules";
-import { textSource } from "@quorate/operations/series";
+import {
+  aggregatorSettings,
+  applyFile,
+  dryRun,
+  parseNamespaceRules,
+  saveReaders,
+  textSource,
+} from "@quorate/operations";
 import { RuleStore } from "@quorate/rule-store";
 import { allRules, versionsInForce } from "@quorate/rules";
 import { startMemberInProcess } from "../../../test/support/member-in-process.ts";

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { after, test } from "node:test";
 import { connect } from "@quorate/client";
-import { decodeEntry, encodeEntry } from "@quorate/consul-api/internal";
+import { decodeEntry, encodeEntry } from "@quorate/consul-api";
 import { startMemberInProcess } from "../../../test/support/member-in-process.ts";
 import { applyChanges } from "../src/keys/apply-changes.ts";
 import type { Context } from "../src/program/context.ts";

@@ -5,8 +5,7 @@
  * result.
  */
 import { isIP } from "node:net";
-import type { Catalog, Node } from "@quorate/registry";
-import { catalogParts, type LoadedViews } from "@quorate/registry/internal";
+import { type Catalog, catalogParts, type LoadedViews, type Node } from "@quorate/registry";
 import { addressTags, cached, parentsOf } from "./catalog-records.ts";
 import { toHost, unmapped } from "./records.ts";
 

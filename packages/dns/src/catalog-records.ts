@@ -1,6 +1,5 @@
 /** The records of services and nodes, encoded once for each immutable view of the catalog. */
-import { weightOf, type Instance, type Node, type Service } from "@quorate/registry";
-import { zoneOf } from "@quorate/registry/internal";
+import { type Instance, type Node, type Service, weightOf, zoneOf } from "@quorate/registry";
 import {
   encodeRecord,
   isHostName,

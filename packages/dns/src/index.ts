@@ -1,3 +1,2 @@
 export { DnsServer } from "./dns-server.ts";
 export type { Recursor } from "./recursors.ts";
-export type { DnsOptions } from "./responder.ts";

@@ -1,5 +1,5 @@
 import { SpanKind, type Tracer } from "@opentelemetry/api";
-import { endSpan } from "@quorate/platform/tracing";
+import { endSpan } from "@quorate/platform";
 import { readQuery } from "./query.ts";
 import type { Responder } from "./responder.ts";
 import { rcodeOf } from "./response.ts";

@@ -5,7 +5,7 @@
  * are generators: they yield the name of a part before they read it, and resume when the part is in
  * memory.
  */
-import { catalogParts } from "@quorate/registry/internal";
+import { catalogParts } from "@quorate/registry";
 import { CatalogIndex, type CatalogReader } from "./catalog-index.ts";
 import {
   type NodeFilter,

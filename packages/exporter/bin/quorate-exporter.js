@@ -1,18 +1,5 @@
 #!/usr/bin/env node
-// The command "quorate-exporter". npm links it before anything is built, so it is not itself built:
-// it runs what was built from src/main.ts, or says how to build that. Node 18 can read this file.
-import { existsSync } from "node:fs";
-import { fileURLToPath } from "node:url";
+// npm links this command in a clone before anything is built.
+import { launch } from "../../../.scripts/launch.js";
 
-const program = new URL("../dist/main.js", import.meta.url);
-const { node } = process.versions;
-if (Number.parseInt(node) < 26) {
-  console.error(`Cannot run on Node ${node}: Quorate needs Node >=26 (see https://nodejs.org).`);
-  process.exitCode = 1;
-} else if (existsSync(program)) {
-  await import(program.href);
-} else {
-  const folder = fileURLToPath(new URL("../../../", import.meta.url));
-  console.error(`Cannot run quorate-exporter: it is not built; type npm run build in ${folder}`);
-  process.exitCode = 1;
-}
+await launch("quorate-exporter", new URL("../../../dist/", import.meta.url));

@@ -2,12 +2,7 @@
 import { readFileSync } from "node:fs";
 import type { LogLevel } from "@quorate/platform";
 import * as program from "@quorate/program";
-import {
-  defineService,
-  type ParsedCommand,
-  type Runnable,
-  runParsed,
-} from "@quorate/program/service";
+import { defineService, type ParsedCommand, type Runnable, runParsed } from "@quorate/program";
 
 /** @deprecated Use `Setting` of `@quorate/program`. */
 export interface Flag {

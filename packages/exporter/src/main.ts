@@ -1,7 +1,7 @@
 /** The command `quorate-exporter`. */
 import { NodeClock } from "@quorate/platform";
 import { connectToStore } from "@quorate/client";
-import { runService } from "@quorate/program/service";
+import { runService } from "@quorate/program";
 import { ExporterProcess } from "./standalone/exporter-process.ts";
 import { commandLine } from "./standalone/exporter-options.ts";
 

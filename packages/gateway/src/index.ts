@@ -1,21 +1,7 @@
-export {
-  type AccessOptions,
-  createGateway,
-  defaultGatewayOptions,
-  type GatewayDependencies,
-  type GatewayMount,
-  type GatewayOptions,
-  type HealthInstruments,
-} from "./gateway.ts";
-export type { RpcClient, RpcReceiver, RpcRequests } from "./json/json-call.ts";
+export { createDirectoryGateway } from "./directories/directory-gateway.ts";
+export { createGateway, type GatewayDependencies, type GatewayOptions } from "./gateway.ts";
 export type { HttpCaller } from "./json/http-caller.ts";
-export type { AlarmName, MemberHealth, MemberVersions } from "./member-health.ts";
-
-// For other packages only. These stay because they were released; new ones go into internal.ts.
+export { jsonPrefixes, type RpcReceiver } from "./json/json-call.ts";
 export { createJsonGateway } from "./json/json-gateway.ts";
-export { jsonPrefixes, type JsonGatewayOptions } from "./json/json-call.ts";
-export { JsonSockets, type JsonSocketsOptions } from "./json/json-sockets.ts";
-export {
-  createDirectoryGateway,
-  type DirectoryGatewayOptions,
-} from "./directories/directory-gateway.ts";
+export { JsonSockets } from "./json/json-sockets.ts";
+export type { AlarmName, MemberHealth, MemberVersions } from "./member-health.ts";

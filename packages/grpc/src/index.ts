@@ -1,3 +1,6 @@
+export { removeAbandonedSocket } from "./abandoned-socket.ts";
+export { InvalidOptionsError, ListenError } from "./errors.ts";
+export { GrpcJsServer } from "./grpc-js/server.ts";
 export { Http2RpcServer } from "./http2-rpc-server.ts";
 export {
   type ListenAddress,
@@ -19,18 +22,4 @@ export type {
   UnaryCall,
   UnaryHandler,
 } from "./rpc-server.ts";
-export {
-  defaultGrpcServerOptions,
-  type GrpcServerDependencies,
-  type GrpcServerOptions,
-} from "./server-options.ts";
 export { StatusCode } from "./status-code.ts";
-export {
-  GrpcServerError,
-  InvalidOptionsError,
-  ListenError,
-  UnsupportedLibraryError,
-} from "./errors.ts";
-
-// For other packages only. These stay because they were released; new ones go into internal.ts.
-export { removeAbandonedSocket } from "./abandoned-socket.ts";

@@ -3,7 +3,7 @@ import { createServer as createPlainServer, type Server, type Socket } from "nod
 import type { Server as HttpServer } from "node:http";
 import { dirname } from "node:path";
 import type { DetailedPeerCertificate, PeerCertificate, TlsOptions } from "node:tls";
-import { Alert, TlsAcceptor, type TlsRefusal } from "@quorate/platform/tls";
+import { Alert, TlsAcceptor, type TlsRefusal } from "@quorate/platform";
 import { removeAbandonedSocket } from "./abandoned-socket.ts";
 import { ListenError } from "./errors.ts";
 import { firstSpeaker } from "./first-bytes.ts";

@@ -1,6 +1,6 @@
 import type { Duplex } from "node:stream";
 import { TLSSocket } from "node:tls";
-import { commonName, type Caller } from "@quorate/platform/tls";
+import { commonName, type Caller } from "@quorate/platform";
 
 /** Remote address of a socket as `host:port`; `unknown` if it has none. */
 export function peerOf(socket: Duplex | Caller): string {

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { Http2RpcServer, InvalidOptionsError } from "@quorate/grpc";
-import { GrpcJsServer } from "@quorate/grpc/grpc-js";
+import { GrpcJsServer, Http2RpcServer, InvalidOptionsError } from "@quorate/grpc";
 import { describeRpcServer } from "../../../test/support/rpc/index.ts";
 import { resolveOptions } from "../src/server-options.ts";
 

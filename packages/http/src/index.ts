@@ -1,11 +1,33 @@
 export { readBody, readJson, type Schema } from "./body.ts";
-export type { ConnectionLimits } from "./connection-limits.ts";
-export type { Credentials } from "./credentials.ts";
-export { type GuardOptions, type GuardSettings, guardOf } from "./guard.ts";
+export { exchange, readText } from "./client/exchange.ts";
+export { connectionReason, isUnverified, LateError, reasonOf } from "./client/failure.ts";
+export { agentFor, proxyFor, unusedProxyWarning } from "./client/proxy.ts";
+export type { Reach } from "./client/reach.ts";
+export { type HttpRequest, type HttpResponse, retryAfterMillis, send } from "./client/send.ts";
+export {
+  reachProblem,
+  reachSettings,
+  type ReachValues,
+  toReachAndRest,
+} from "./client/settings.ts";
+export { withTimeLimit } from "./client/time-limit.ts";
+export { credentialsOf } from "./credentials.ts";
+export { createApp } from "./express.ts";
+export {
+  admitRequest,
+  guardOf,
+  type GuardOptions,
+  type GuardSettings,
+  pageGuardOf,
+  securityHeaders,
+} from "./guard.ts";
 export { healthRoutes } from "./health-routes.ts";
 export { HttpError } from "./http-error.ts";
-export { HttpListener, type ListenTls } from "./listener.ts";
-export { respondWithJson, respondWithText } from "./respond.ts";
+export { jsonLimitProblem } from "./json-limits.ts";
+export { HttpListener } from "./listener.ts";
+export { decodePath } from "./paths.ts";
+export { PreparedResponse } from "./prepared-response.ts";
+export { respondWithJson, respondWithText, toSendable } from "./respond.ts";
 export {
   type Access,
   anyone,
@@ -13,16 +35,10 @@ export {
   type Method,
   type Route,
   route,
-  type RouteDefinition,
   type RouteTable,
+  type Target,
+  targetOf,
 } from "./route.ts";
-export { createRouter, type Router, type RouterOptions } from "./router.ts";
-export { type StoreClient, storeUser } from "./store-user.ts";
-
-// For other packages only. These stay because they were released; new ones go into internal.ts.
-export { credentialsOf } from "./credentials.ts";
-export { admitRequest, securityHeaders } from "./guard.ts";
-export { type JsonLimits, jsonLimitProblem } from "./json-limits.ts";
-export { PreparedResponse } from "./prepared-response.ts";
-export { type Target, targetOf } from "./route.ts";
+export { createRouter, type Router } from "./router.ts";
 export { siteRoutes } from "./site.ts";
+export { storeUser } from "./store-user.ts";

@@ -2,8 +2,15 @@ import { once } from "node:events";
 import type { RequestListener, Server } from "node:http";
 import type { AddressInfo, Server as NetServer, Socket } from "node:net";
 import type { ConnectionOptions } from "node:tls";
-import { canUseInternals, type Logger, NodeClock, noopLogger } from "@quorate/platform";
-import { Certificates, RefusalLog, TlsAcceptor } from "@quorate/platform/tls";
+import {
+  canUseInternals,
+  Certificates,
+  type Logger,
+  NodeClock,
+  noopLogger,
+  RefusalLog,
+  TlsAcceptor,
+} from "@quorate/platform";
 import { BoundedConnections, type ConnectionLimits } from "./connection-limits.ts";
 import type { Router } from "./router.ts";
 import { addShortcut } from "./shortcut.ts";

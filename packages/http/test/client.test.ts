@@ -4,13 +4,7 @@ import { createServer as createHttpServer, type RequestListener } from "node:htt
 import { type AddressInfo, createServer, type Socket } from "node:net";
 import { text } from "node:stream/consumers";
 import { test, type TestContext } from "node:test";
-import {
-  proxyFor,
-  type Reach,
-  reachProblem,
-  send,
-  unusedProxyWarning,
-} from "../src/client/index.ts";
+import { proxyFor, type Reach, reachProblem, send, unusedProxyWarning } from "../src/index.ts";
 import { signIn } from "../src/client/sign-in.ts";
 
 const store = new URL("https://eu.store.example/push");

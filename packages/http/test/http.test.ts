@@ -18,6 +18,7 @@ import {
   type Access,
   anyone,
   type Call,
+  createApp,
   createRouter,
   credentialsOf,
   guardOf,
@@ -29,7 +30,6 @@ import {
   respondWithJson,
   route,
 } from "@quorate/http";
-import { createApp } from "@quorate/http/express";
 import { RecordingLogger } from "../../../test/support/platform/index.ts";
 import { z } from "zod";
 

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import {
   anyone,
+  createApp,
   createRouter,
   guardOf,
   healthRoutes,
@@ -12,7 +13,6 @@ import {
   type Router,
   type RouteTable,
 } from "@quorate/http";
-import { createApp } from "@quorate/http/express";
 
 const guard = guardOf({ listenHost: "127.0.0.1" });
 

@@ -1,37 +1,51 @@
-/**
- * One replica of the store on injected time, disk and network.
- */
-export { Member } from "./member.ts";
+export { toCommitted } from "./apply/applier.ts";
+export { type AutoCompaction, AutoCompactor } from "./auto-compactor.ts";
+export type { Feature } from "./comparison/report-exchange.ts";
+export { LastCopyError } from "./consensus/last-copy-error.ts";
+export { StaleDirectoryError } from "./consensus/stale-data-check.ts";
+export {
+  bootstrapOf,
+  checkInitialCluster,
+  type FirstStart,
+  JoinError,
+  splitInitialCluster,
+  urlShapeProblem,
+} from "./first-start.ts";
+export { FrameKind } from "./frame-kind.ts";
+export { Admission } from "./joining/admission.ts";
+export type { AskPeer, JoinRequest, JoinResponse } from "./joining/join-messages.ts";
+export { JoinRecord } from "./joining/join-record.ts";
+export { Joiner } from "./joining/joiner.ts";
+export {
+  checkRoomAside,
+  findSuccessor,
+  isRebuildDue,
+  isUnusableData,
+  moveDataAside,
+} from "./joining/rebuild.ts";
+export { LeaseRenewal, type RenewalOwner } from "./leases/lease-renewal.ts";
+export { appendRestoreEntry } from "./log/log-start.ts";
 export type { MemberDependencies, MemberObserver } from "./member-dependencies.ts";
 export type { MemberMeter, SnapshotMeter } from "./member-meter.ts";
-export { defaultMemberLimits, type MemberLimits, type MemberTiming } from "./member-timing.ts";
+export {
+  type CorruptionCheckTiming,
+  defaultMemberLimits,
+  type MemberLimits,
+  type MemberTiming,
+} from "./member-timing.ts";
+export { Member } from "./member.ts";
+export { forceNewCluster } from "./membership/force-new-cluster.ts";
+export type { MemberChangeEnd, WantedMemberChange } from "./membership/membership.ts";
+export { type NodeStorageOptions, openNodeStorage } from "./node-storage.ts";
 export type {
+  ClusterDescription,
+  DescribedMember,
   IncomingSnapshot,
   OutgoingSnapshot,
   PeerAddress,
   PeerHandler,
   PeerTransport,
 } from "./peer-transport.ts";
-export {
-  type Bootstrap,
-  DirectoryInUseError,
-  type OpenedStorage,
-  openStorage,
-  type StorageDependencies,
-  StorageError,
-  type StorageOptions,
-} from "./storage.ts";
-
-// For other packages only. These stay because they were released; new ones go into internal.ts.
-export { type AutoCompaction, AutoCompactor } from "./auto-compactor.ts";
-export { FrameKind } from "./frame-kind.ts";
-export { LeaseRenewal, type RenewalOwner } from "./leases/lease-renewal.ts";
-export { appendRestoreEntry } from "./log/log-start.ts";
-export type { Feature } from "./comparison/report-exchange.ts";
-export type { CorruptionCheckTiming } from "./member-timing.ts";
-export { forceNewCluster } from "./membership/force-new-cluster.ts";
-export type { MemberChangeEnd, WantedMemberChange } from "./membership/membership.ts";
-export type { ClusterDescription, DescribedMember } from "./peer-transport.ts";
 export {
   type MemberProposal,
   type SettleListener,
@@ -44,13 +58,32 @@ export {
   type ReadFailure,
   type ReadListener,
 } from "./reads/read-queue.ts";
-export { restoringName } from "./storage.ts";
 export {
-  bootstrapOf,
-  checkInitialCluster,
-  type FirstStart,
-  JoinError,
-  splitInitialCluster,
-  urlShapeProblem,
-} from "./first-start.ts";
-export { type NodeStorageOptions, openNodeStorage } from "./node-storage.ts";
+  bumpMin,
+  checkAgainstBackup,
+  clockRevisionMin,
+  haveDiverged,
+} from "./recovery/backup-check.ts";
+export { readGeneration, writeGeneration } from "./recovery/generation-file.ts";
+export type { Plan, Wish } from "./recovery/plan.ts";
+export { Recovery, StandbyError, surveyIntervalMillis } from "./recovery/recovery.ts";
+export {
+  type BackupReport,
+  type Generation,
+  type Order,
+  type Report,
+  type Standby,
+  standbyReasons,
+  urlPairsOf,
+} from "./recovery/report.ts";
+export {
+  type Bootstrap,
+  DirectoryInUseError,
+  type OpenedStorage,
+  openStorage,
+  recoverySocketName,
+  restoringName,
+  type StorageDependencies,
+  StorageError,
+  type StorageOptions,
+} from "./storage.ts";

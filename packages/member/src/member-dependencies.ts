@@ -1,5 +1,4 @@
-import type { Runtime } from "@quorate/platform";
-import type { Tracing } from "@quorate/platform/tracing";
+import type { Runtime, Tracing } from "@quorate/platform";
 import type { Entry } from "@quorate/raft";
 import type { AppliedEntry } from "@quorate/state-machine";
 import type { MemberMeter } from "./member-meter.ts";

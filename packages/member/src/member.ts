@@ -13,7 +13,7 @@
  * three disks have it, a later `#flush` applies the entry and all hundred clients get their
  * answers.
  */
-import type { TraceCaller } from "@quorate/platform/tracing";
+import type { TraceCaller } from "@quorate/platform";
 import {
   toMemberId,
   type MemberId,

@@ -11,13 +11,13 @@ import {
   defaultStoreOptions,
 } from "@quorate/mvcc";
 import {
-  FileSystemError,
-  NodeFileSystem,
   type FileLock,
   type FileSystem,
+  FileSystemError,
+  memoryLimitBytes,
+  NodeFileSystem,
   type Runtime,
 } from "@quorate/platform";
-import { memoryLimitBytes } from "@quorate/platform/internal";
 import { StateMachine } from "@quorate/state-machine";
 import {
   logWalEvents,

@@ -12,7 +12,7 @@
  * responds with "not the leader" and is not affected. If the message is lost, only spans are.
  */
 import { type Attributes, type Context, type Span, trace, TraceFlags } from "@opentelemetry/api";
-import { endSpan, type TraceCaller, traceparentOf, type Tracing } from "@quorate/platform/tracing";
+import { endSpan, type TraceCaller, traceparentOf, type Tracing } from "@quorate/platform";
 import type { Entry, MemberId } from "@quorate/raft";
 import { decodeBatch, MalformedBatchError } from "@quorate/state-machine";
 import type { WriteAheadLog } from "@quorate/wal";

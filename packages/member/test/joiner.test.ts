@@ -8,8 +8,13 @@ import {
   SimScheduler,
   SimTimers,
 } from "../../../test/support/sim/index.ts";
-import type { Bootstrap } from "../src/index.ts";
-import { type AskPeer, Joiner, JoinRecord, type JoinResponse } from "../src/internal.ts";
+import {
+  type AskPeer,
+  type Bootstrap,
+  Joiner,
+  JoinRecord,
+  type JoinResponse,
+} from "../src/index.ts";
 
 const a = "http://a:2380";
 const b = "http://b:2380";

@@ -4,7 +4,7 @@ import { encodeMessage, toLogIndex, toTerm, type Entry } from "@quorate/raft";
 import { fc } from "../../../test/support/property.ts";
 import { TermHistory } from "../src/consensus/term-history.ts";
 import { FrameKind } from "../src/frame-kind.ts";
-import { isUnusableData, LastCopyError } from "../src/internal.ts";
+import { isUnusableData, LastCopyError } from "../src/index.ts";
 import { SimCluster } from "./support/sim-cluster.ts";
 
 /**

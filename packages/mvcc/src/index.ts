@@ -1,15 +1,18 @@
+export { type BackendOptions, defaultBackendOptions } from "./backend/backend-options.ts";
 export {
-  isInRange,
-  keyFromBytes,
-  keyToBytes,
-  prefixRangeEnd,
-  rangeEndAll,
-  rangeEndNone,
-  type Key,
-} from "./key.ts";
-export { maxRevision, toRevision, type Revision } from "./revision.ts";
+  type Backend,
+  type BucketName,
+  bucketNames,
+  metaKeys,
+  type OpenSnapshot,
+  type SnapshotRow,
+} from "./backend/backend.ts";
+export type { BackendMeter } from "./backend/file-backend.ts";
+export { maxReserveBytes, requireFreeSpace } from "./backend/free-space.ts";
+export { LmdbBackend } from "./backend/lmdb-backend.ts";
+export { MemoryBackend } from "./backend/memory-backend.ts";
+export { maxRowKeyBytes } from "./backend/memory-rows.ts";
 export {
-  BackendClosedError,
   BackendDamagedError,
   BackendFailedError,
   BackendForeignFileError,
@@ -17,52 +20,45 @@ export {
   DiskFullError,
   FutureRevisionError,
   MvccError,
-  RevisionExhaustedError,
-  StoreCorruptError,
   type MvccErrorCode,
+  SnapshotEndedError,
+  StoreCorruptError,
 } from "./errors.ts";
-export type {
-  Backend,
-  BackendSnapshot,
-  BucketName,
-  RowSpace,
-  RowVisitor,
-  ScanRange,
-} from "./backend/backend.ts";
 export { decodeStored, type StoredKeyValue } from "./key-value.ts";
+export {
+  asBuffer,
+  isInRange,
+  type Key,
+  keyFromBytes,
+  keyFromPart,
+  keyToBytes,
+  prefixRangeEnd,
+  rangeEndAll,
+  rangeEndNone,
+} from "./key.ts";
 export type {
   KeyVersion,
   RangeCursor,
-  RangeJob,
   RangeQuery,
   RangeResult,
   SortOrder,
   SortTarget,
 } from "./range.ts";
-export type { WriteTxn } from "./write-txn.ts";
+export { isTombstoneKey, isVersionKey, mainOf, revisionKey, subOf } from "./revision-key.ts";
+export { toRevision } from "./revision.ts";
+export { defaultStoreOptions, type StoreOptions } from "./store-options.ts";
 export type { RangeDeletion, StoreInstruments, StoreStats } from "./store-stats.ts";
+export {
+  type HashKvResult,
+  type HistoryHashes,
+  MvccStore,
+  type StoreDependencies,
+} from "./store.ts";
 export type {
   WatchBatch,
-  WatcherStatus,
   WatchRefusal,
   WatchRequest,
-  WatchResult,
   WatchSink,
   WatchStream,
 } from "./watch/watch-stream.ts";
-export { MvccStore, type HashKvResult, type StoreDependencies } from "./store.ts";
-export { defaultStoreOptions, type StoreOptions } from "./store-options.ts";
-export { defaultBackendOptions, type BackendOptions } from "./backend/backend-options.ts";
-export type { BackendMeter, FileBackend } from "./backend/file-backend.ts";
-export { LmdbBackend, type LmdbBackendDependencies } from "./backend/lmdb-backend.ts";
-export {
-  MemoryBackend,
-  type MemoryBackendDependencies,
-  type MemoryBackendOptions,
-} from "./backend/memory-backend.ts";
-
-// For other packages only. These stay because they were released; new ones go into internal.ts.
-export { asBuffer, keyFromPart } from "./key.ts";
-export { bucketNames, metaKeys } from "./backend/backend.ts";
-export { isTombstoneKey, isVersionKey, mainOf, subOf } from "./revision-key.ts";
-export { maxRowKeyBytes } from "./backend/memory-rows.ts";
+export type { WriteTxn } from "./write-txn.ts";

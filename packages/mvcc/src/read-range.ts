@@ -1,4 +1,4 @@
-import type { ReadBudget } from "@quorate/platform/internal";
+import type { ReadBudget } from "@quorate/platform";
 import { rangeEndNone } from "./key.ts";
 import { isInKeyOrder } from "./range-order.ts";
 import { newest, type RangeReader } from "./range-reader.ts";

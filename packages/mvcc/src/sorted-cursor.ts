@@ -1,4 +1,4 @@
-import type { ReadBudget } from "@quorate/platform/internal";
+import type { ReadBudget } from "@quorate/platform";
 import type { FoundVersion } from "./key-index/key-history.ts";
 import { decodeStored, withoutValue } from "./key-value.ts";
 import { rangeEndNone, type Key } from "./key.ts";

@@ -1,5 +1,5 @@
 import { assert } from "@quorate/encoding";
-import type { Memory, ReadBudget } from "@quorate/platform/internal";
+import type { Memory, ReadBudget } from "@quorate/platform";
 import type { Backend } from "./backend/backend.ts";
 import { FutureRevisionError } from "./errors.ts";
 import type { KeyCache } from "./key-cache.ts";

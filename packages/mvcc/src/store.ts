@@ -1,7 +1,15 @@
-import type { Clock, Logger, Timers } from "@quorate/platform";
-import { messageOf, noopLogger, sleep } from "@quorate/platform";
+import {
+  type Clock,
+  type Logger,
+  type Memory,
+  messageOf,
+  noopLogger,
+  ReadBudget,
+  sleep,
+  type Timers,
+  unlimitedMemory,
+} from "@quorate/platform";
 import { assert } from "@quorate/encoding";
-import { type Memory, ReadBudget, unlimitedMemory } from "@quorate/platform/internal";
 import { metaKeys, type Backend, type OpenSnapshot } from "./backend/backend.ts";
 import { Compactor } from "./compactor.ts";
 import { CompactedError, FutureRevisionError } from "./errors.ts";

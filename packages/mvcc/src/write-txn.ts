@@ -1,4 +1,4 @@
-import type { ReadBudget } from "@quorate/platform/internal";
+import type { ReadBudget } from "@quorate/platform";
 import type { Key } from "./key.ts";
 import type { KeyVersion, RangeQuery, RangeResult } from "./range.ts";
 import type { Revision } from "./revision.ts";

@@ -2,8 +2,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
-import { LmdbBackend, type Backend } from "@quorate/mvcc";
-import type { OpenSnapshot } from "@quorate/mvcc/internal";
+import { type Backend, LmdbBackend, type OpenSnapshot } from "@quorate/mvcc";
 import { NodeFileSystem } from "@quorate/platform";
 import { SimScheduler, SimTimers } from "../../../test/support/sim/index.ts";
 import { fc } from "../../../test/support/property.ts";

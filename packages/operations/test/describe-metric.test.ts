@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { describeMetric, findReaders } from "@quorate/operations/advice";
-import { textSource } from "@quorate/operations/series";
+import { describeMetric, findReaders, textSource } from "@quorate/operations";
 
 test("a hand-made rule begins with the labels of processes, and up gets none", async () => {
   const lines = ["a", "b", "c"].flatMap((pod) => [

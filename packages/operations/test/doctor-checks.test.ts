@@ -2,15 +2,15 @@
 import type { RouterReport } from "../src/aggregators/routers.ts";
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { AggregatorStatus, RouteStatus } from "@quorate/placement/internal";
-import type { AgentReport } from "@quorate/registry/internal";
+import type { AggregatorStatus, RouteStatus } from "@quorate/placement";
+import type { AgentReport } from "@quorate/registry";
 import { checkFacts } from "../src/doctor/diagnose.ts";
 import type { Facts } from "../src/doctor/facts/gather.ts";
 import { commandsFor } from "../src/doctor/place.ts";
 import type { MemberFacts } from "../src/members/member-facts.ts";
 import { type MemberMetrics, toMemberMetrics } from "../src/members/member-metrics.ts";
 import { MetricsPage } from "../src/members/metrics-page.ts";
-import { shellWord } from "../src/text/index.ts";
+import { shellWord } from "../src/index.ts";
 
 const now = Date.UTC(2027, 0, 1);
 const minute = 60_000;

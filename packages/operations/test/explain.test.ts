@@ -1,8 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseMetric } from "@quorate/rules";
-import { compileFiles, explainSeries } from "@quorate/operations/advice";
-import { parseNamespaceRules } from "@quorate/operations/rules";
+import { compileFiles, explainSeries, parseNamespaceRules } from "@quorate/operations";
 
 const source = compileFiles([
   parseNamespaceRules(

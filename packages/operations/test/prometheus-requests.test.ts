@@ -11,7 +11,7 @@ import { partsOf } from "../src/series/metric-parts.ts";
 import { selectorOfName } from "../src/series/prometheus-forms.ts";
 import { loadedRules } from "../src/advice/loaded-rules.ts";
 import { findReaders, suggest } from "../src/advice/suggest.ts";
-import { request } from "../src/io/index.ts";
+import { request } from "../src/index.ts";
 import { ask } from "../src/series/prometheus.ts";
 import { textSource } from "../src/series/read-series.ts";
 import { type RemoteSource, requestTo } from "../src/series/remote-source.ts";

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { Readable } from "node:stream";
 import { growsLinearly } from "../../../test/support/growth.ts";
-import { OperationError } from "../src/io/index.ts";
+import { OperationError } from "../src/index.ts";
 import { readSeries } from "../src/series/read-series.ts";
 import { SeriesCollector } from "../src/series/series-collector.ts";
 

@@ -1,4 +1,4 @@
-import type { ProgramReport } from "@quorate/client/internal";
+import type { ProgramReport } from "@quorate/client";
 import type { MatcherStatus } from "@quorate/rule-store";
 import type { Explosion } from "./series-counts.ts";
 

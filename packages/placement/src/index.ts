@@ -1,30 +1,25 @@
-export { shardOf } from "./shard-of.ts";
-export {
-  settle,
-  shardsAt,
-  type Instance,
-  type NewInstance,
-  type Placement,
-  type Shard,
-  type ShardState,
-} from "./placement.ts";
+export type {
+  AggregatorState,
+  AggregatorStatus,
+  CapacityStatus,
+  FreshnessStatus,
+  LayoutStatus,
+  LoopStatus,
+  PassedStatus,
+  PoolStatus,
+  ReceiverStatus,
+} from "./aggregator-status.ts";
+export { encodeCandidate } from "./candidates.ts";
 export {
   addInstances,
   createPlacement,
+  type PlacementOptions,
   removeInstances,
   replaceInstances,
-  type PlacementOptions,
   type SwitchOptions,
+  upgradePlacement,
 } from "./change-placement.ts";
 export { placementProblems } from "./check-placement.ts";
-export {
-  PlacementStore,
-  shardSetPrefix,
-  type PlacementChangeOptions,
-  type PlacementEdit,
-  type PlacementStoreOptions,
-  type StoredPlacement,
-} from "./placement-store.ts";
 export {
   InstanceNotPlacedError,
   InvalidPlacementError,
@@ -36,10 +31,41 @@ export {
   PlacementVersionNotFoundError,
   UnreadablePlacementError,
 } from "./errors.ts";
-
-// For other packages only. These stay because they were released; new ones go into internal.ts.
-export { createTicket } from "./ticket.ts";
 export { groupShards, type ShardGroup } from "./group-shards.ts";
-export { sentPart } from "./row-names.ts";
-export { isOwnedAt } from "./placement.ts";
-export { shardSetWriter } from "./ticket.ts";
+export { isKeptByAggregators, isShardSetState } from "./past-rows.ts";
+export {
+  type PlacementChangeOptions,
+  type PlacementEdit,
+  PlacementStore,
+  type PlacementStoreOptions,
+  shardSetPrefix,
+  type StoredPlacement,
+} from "./placement-store.ts";
+export {
+  type Instance,
+  isOwnedAt,
+  type NewInstance,
+  type Placement,
+  settle,
+  type Shard,
+  shardsAt,
+  type ShardState,
+  splitHistogramsWarning,
+} from "./placement.ts";
+export { presencePrefix, routerPrefix } from "./presence.ts";
+export { redactStatus } from "./redact-status.ts";
+export type { RouterStatus, RouteStatus } from "./router-status.ts";
+export { inSyncPart, leaderPart, sentPart } from "./row-names.ts";
+export {
+  automaticAuthor,
+  type CountPoint,
+  countsPrefix,
+  type Explosion,
+  isSeriesCounts,
+  rulesFileAuthor,
+  type SeriesCounts,
+} from "./series-counts.ts";
+export { ShardHasher, shardOf } from "./shard-of.ts";
+export { decodePlacement, encodePlacement } from "./stored-form.ts";
+export { createTicket, shardSetWriter } from "./ticket.ts";
+export { otherWorkersProblem, workerPlacement, workerShardSets, workersOf } from "./workers.ts";

@@ -1,4 +1,4 @@
-import type { ProgramReport } from "@quorate/client/internal";
+import type { ProgramReport } from "@quorate/client";
 
 /** The JSON body of a router's `GET /status`. */
 export interface RouterStatus {

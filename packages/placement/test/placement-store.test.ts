@@ -4,11 +4,12 @@ import { test } from "node:test";
 import {
   addInstances,
   createPlacement,
+  encodeCandidate,
+  type NewInstance,
   PlacementStore,
   removeInstances,
-  type NewInstance,
+  upgradePlacement,
 } from "@quorate/placement";
-import { encodeCandidate, upgradePlacement } from "@quorate/placement/internal";
 
 import { lossy, SimulatedStore } from "../../rule-store/test/simulated-store.ts";
 

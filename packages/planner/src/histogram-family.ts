@@ -10,7 +10,7 @@
  * The family key decides the shard of a series. Changing it would move series between running
  * instances.
  */
-import { partLabels } from "@quorate/rules/internal";
+import { partLabels } from "@quorate/rules";
 import { decodeLabels, encodeLabels, type SeriesKey } from "@quorate/samples";
 
 export { partLabels };

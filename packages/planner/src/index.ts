@@ -1,11 +1,26 @@
-export { predict, type PredictedResult, type Prediction, type PredictOptions } from "./predict.ts";
-
-// The exports below are meant for Quorate's other packages, and stay here because earlier releases
-// had them. New ones go into internal.ts.
-export { matchSeries, type Matched } from "./match.ts";
+export { typeOfName } from "@quorate/rules";
+export { familyKeyOf, familyNameOf } from "./histogram-family.ts";
+export { type Matched, matchSeries } from "./match.ts";
+export {
+  addStep,
+  type CapFeed,
+  type Feed,
+  labelledType,
+  type OutputKindName,
+  outputKindNames,
+  type SeriesFeed,
+  type SeriesType,
+  seriesTypes,
+  shareOf,
+  type Statistic,
+  typeLabel,
+} from "./output-spec.ts";
+export { type PassCause, passCauses, type PassedDespite } from "./pass-cause.ts";
 export {
   convertedPolicy,
+  type Destination,
   fedPlanOf,
+  type Hold,
   isAlike,
   isSamePlan,
   isSameTiming,
@@ -14,27 +29,10 @@ export {
   nameOfKey,
   nextPlanOf,
   overflowKeyOf,
+  type Plan,
   planOf,
   resultKeysOf,
   withLabel,
-  type Destination,
-  type Hold,
-  type Plan,
-  type Timing,
 } from "./plan.ts";
-export { dropsSamples, keepsSamples, planFor, type PlanOptions } from "./planner.ts";
-export {
-  addStep,
-  labelledType,
-  outputKindNames,
-  seriesTypes,
-  shareOf,
-  typeLabel,
-  type BucketFeed,
-  type CapFeed,
-  type Feed,
-  type OutputKindName,
-  type SeriesFeed,
-  type SeriesType,
-  type Statistic,
-} from "./output-spec.ts";
+export { dropsSamples, planFor, type PlanOptions } from "./planner.ts";
+export { predict, type PredictedResult, type Prediction, type PredictOptions } from "./predict.ts";

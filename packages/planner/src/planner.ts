@@ -8,11 +8,12 @@ import {
   formatStoragePolicy,
   type MatchResult,
   type Metric,
+  needsType,
   parseStoragePolicy,
   type RuleOptions,
   type Stage,
+  typeOfName,
 } from "@quorate/rules";
-import { needsType, typeOfName } from "@quorate/rules/internal";
 import type { SeriesKey } from "@quorate/samples";
 import { aggregationSpec } from "./aggregation-specs.ts";
 import {

@@ -3,8 +3,8 @@ import {
   type CompiledRules,
   type Metric,
   prometheusMetric,
+  typeOfName,
 } from "@quorate/rules";
-import { typeOfName } from "@quorate/rules/internal";
 import { decodeLabels, encodeLabels } from "@quorate/samples";
 import { familyKeyOf, familyNameOf } from "./histogram-family.ts";
 import { matchSeries } from "./match.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Reloadable } from "@quorate/platform/internal";
+import { Reloadable } from "@quorate/platform";
 
 test("Reloadable keeps the last good value, and logs a failure once until it changes or ends", () => {
   const logged: string[] = [];

@@ -11,10 +11,16 @@ import {
   presenting,
 } from "../../../test/support/certificate-cases.ts";
 import { issue, revoke, save, toPem } from "../../../test/support/certificates.ts";
-import { noopLogger, type Logger } from "../src/index.ts";
+import {
+  Certificates,
+  type Logger,
+  noopLogger,
+  RefusalLog,
+  TlsAcceptor,
+  trustOptions,
+} from "../src/index.ts";
 import { readCertificateFields } from "../src/tls/certificate-fields.ts";
 import { checkCaller, isValidFor } from "../src/tls/identity.ts";
-import { Certificates, RefusalLog, TlsAcceptor, trustOptions } from "../src/tls/index.ts";
 import { RevocationList } from "../src/tls/revocation-list.ts";
 
 const scratch = mkdtempSync(join(tmpdir(), "quorate-tls-"));

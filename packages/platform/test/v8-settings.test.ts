@@ -17,7 +17,7 @@ for (const [name, call, maxMebibytes, ...more] of [
       import { setImmediate as turn } from "node:timers/promises";
       import { getHeapSpaceStatistics } from "node:v8";
       import { tuneV8 } from "@quorate/platform";
-      import { startWithSmallHeap } from "@quorate/platform/internal";
+      import { startWithSmallHeap } from "@quorate/platform";
       tuneV8();
       ${call}
       ${fill}

@@ -1,9 +1,46 @@
-export { command, type Command, CommandLineError, type Group, type Node } from "./command.ts";
-export { parseCommandLine } from "./command-line.ts";
-export type { Address } from "./grammar.ts";
-export { helpText } from "./help.ts";
+export { helpFlags, parseCommandLine } from "./command-line.ts";
+export {
+  command,
+  type Command,
+  CommandLineError,
+  type GivenWords,
+  type Group,
+  type Node,
+} from "./command.ts";
+export {
+  configFile,
+  guardSettings,
+  type ListenTls,
+  listenTlsSettings,
+  logLevel,
+  storeSettings,
+  withListenTls,
+} from "./common-settings.ts";
+export { completeWord, completions, completionScript } from "./completion.ts";
+export { type FileEntry, parseFile, readFile, readProfile } from "./file.ts";
+export {
+  type Address,
+  addressOf,
+  originProblem,
+  parseAddress,
+  parseBoolean,
+  parseHttpUrl,
+  parseList,
+  parseSize,
+} from "./grammar.ts";
+export { columns, flagsHelp, helpText } from "./help.ts";
+export {
+  defineService,
+  type ParsedCommand,
+  type Runnable,
+  runParsed,
+  runService,
+  type Service,
+  type ServiceCommandLine,
+} from "./service.ts";
 export {
   address,
+  byFlag,
   choice,
   count,
   duration,
@@ -19,31 +56,13 @@ export {
   toggle,
   url,
 } from "./setting.ts";
-export { commit, softwareVersion, versionText } from "./version.ts";
-
-// For other packages only. These stay because they were released; new ones go into internal.ts.
-export type { GivenWords } from "./command.ts";
-export { helpFlags } from "./command-line.ts";
-export {
-  configFile,
-  guardSettings,
-  type ListenTls,
-  listenTlsSettings,
-  logLevel,
-  storeSettings,
-  withListenTls,
-} from "./common-settings.ts";
-export { completeWord, completions, completionScript } from "./completion.ts";
-export {
-  addressOf,
-  originProblem,
-  parseAddress,
-  parseBoolean,
-  parseHttpUrl,
-  parseList,
-  parseSize,
-} from "./grammar.ts";
-export { columns, flagsHelp } from "./help.ts";
-export { byFlag } from "./setting.ts";
+export { handleSignals } from "./signals.ts";
 export { type Environment, readVariables, type Source, toValues, variableOf } from "./sources.ts";
 export { SystemdNotifier } from "./systemd-notifier.ts";
+export {
+  parseCollector,
+  tracingOf,
+  tracingSettings,
+  type TracingValues,
+} from "./tracing-settings.ts";
+export { commit, softwareVersion, versionLine, versionText } from "./version.ts";

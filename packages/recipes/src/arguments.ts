@@ -1,6 +1,5 @@
 /** Checks of arguments, for callers in plain JavaScript. */
-import { InvalidArgumentError } from "@quorate/client";
-import { checkOptions } from "@quorate/client/internal";
+import { checkOptions, InvalidArgumentError } from "@quorate/client";
 
 import type { Session } from "./session.ts";
 

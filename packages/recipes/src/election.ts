@@ -1,12 +1,14 @@
 import {
+  type Bytes,
+  callOptionNames,
+  type CallOptions,
+  checkOptions,
+  type Client,
+  explainRefusal,
+  type KeyValue,
   op,
   WatchCompactedError,
-  type Bytes,
-  type CallOptions,
-  type Client,
-  type KeyValue,
 } from "@quorate/client";
-import { callOptionNames, checkOptions, explainRefusal } from "@quorate/client/internal";
 
 import { checkName, checkWait, waitOptionNames } from "./arguments.ts";
 import { NotOwnerError, WaitCancelledError } from "./errors.ts";

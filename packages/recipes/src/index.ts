@@ -1,10 +1,5 @@
-export { openSession, Session, type SessionOptions } from "./session.ts";
-export { Lock, Mutex, type WaitOptions } from "./mutex.ts";
-export { ReadWriteLock } from "./read-write-lock.ts";
-export { Permit, Semaphore, type SemaphoreOptions } from "./semaphore.ts";
-export { Election, Leadership, type Leader } from "./election.ts";
-export { Ownership } from "./ownership.ts";
-export { ownerKey } from "./owner-queue.ts";
+export { formatInstance, type Instance, parseInstance } from "@quorate/client";
+export { Election, type Leader, Leadership } from "./election.ts";
 export {
   AlreadyQueuedError,
   ForeignKeyError,
@@ -12,25 +7,31 @@ export {
   InvalidInstanceError,
   LimitMismatchError,
   NotOwnerError,
+  type OwnershipLoss,
   OwnershipLostError,
   RecipeError,
   SessionLostError,
   WaitCancelledError,
-  type OwnershipLoss,
 } from "./errors.ts";
-export { defaultRegistryRoot, Registry, type RegistryOptions } from "./registry.ts";
+export type { InstanceEvent, InstanceWatch, InstanceWatchOptions } from "./instance-watch.ts";
 export {
-  toInstance,
   type ForeignRow,
   type InstanceInit,
   type RegisteredInstance,
   type Resolved,
+  toInstance,
 } from "./instance.ts";
-export { formatInstance, parseInstance, type Instance } from "@quorate/client";
-export type { InstanceEvent, InstanceWatch, InstanceWatchOptions } from "./instance-watch.ts";
+export { Lock, Mutex, type WaitOptions } from "./mutex.ts";
+export { ownerKey } from "./owner-queue.ts";
+export { Ownership } from "./ownership.ts";
+export { ReadWriteLock } from "./read-write-lock.ts";
 export type {
   Registration,
   RegistrationEvent,
   RegistrationOptions,
   RegistrationState,
 } from "./registration.ts";
+export { defaultRegistryRoot, Registry, type RegistryOptions } from "./registry.ts";
+export { Permit, Semaphore, type SemaphoreOptions } from "./semaphore.ts";
+export { isPlaceInQueue } from "./session-places.ts";
+export { openSession, Session, type SessionOptions } from "./session.ts";

@@ -1,13 +1,13 @@
 import {
-  EtcdError,
-  isSameInstance,
-  Mirror,
   type Client,
-  type KeyValue,
-  type MirrorUpdate,
   ClientClosedError,
+  EtcdError,
+  explainRefusal,
+  isSameInstance,
+  type KeyValue,
+  Mirror,
+  type MirrorUpdate,
 } from "@quorate/client";
-import { explainRefusal } from "@quorate/client/internal";
 
 import { WaitCancelledError } from "./errors.ts";
 import type { ForeignRow, RegisteredInstance } from "./instance.ts";

@@ -1,5 +1,4 @@
-import { instanceProblems, type Instance } from "@quorate/client";
-import { optionProblems, type OptionNames } from "@quorate/client/internal";
+import { type Instance, instanceProblems, type OptionNames, optionProblems } from "@quorate/client";
 import { InvalidInstanceError } from "./errors.ts";
 
 /** The instance to register. */

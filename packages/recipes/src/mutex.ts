@@ -1,5 +1,4 @@
-import type { CallOptions } from "@quorate/client";
-import { callOptionNames } from "@quorate/client/internal";
+import { callOptionNames, type CallOptions } from "@quorate/client";
 import { Deadline, LinkedSignal } from "@quorate/platform";
 
 import { checkName, checkWait } from "./arguments.ts";

@@ -25,20 +25,19 @@
  * last forever. It is reported as an error.
  */
 import {
-  compare,
-  EtcdError,
-  op,
-  WatchCompactedError,
   type Bytes,
   type CallOptions,
   type Client,
+  compare,
+  EtcdError,
+  explainRefusal,
   type KeyRange,
   type KeyValue,
+  op,
   type RangeOptions,
+  WatchCompactedError,
 } from "@quorate/client";
-import { explainRefusal } from "@quorate/client/internal";
-import { sleep, LinkedSignal, parseFields, within } from "@quorate/platform";
-import { inBackground } from "@quorate/platform/tracing";
+import { inBackground, LinkedSignal, parseFields, sleep, within } from "@quorate/platform";
 
 import {
   AlreadyQueuedError,

@@ -1,9 +1,15 @@
 import { setMaxListeners } from "node:events";
 
-import { compare, type CallOptions, type Client, type Comparison, type Txn } from "@quorate/client";
-import { callOptionNames, checkOptions } from "@quorate/client/internal";
-import { LinkedSignal, sleep } from "@quorate/platform";
-import { inBackground } from "@quorate/platform/tracing";
+import {
+  callOptionNames,
+  type CallOptions,
+  checkOptions,
+  type Client,
+  compare,
+  type Comparison,
+  type Txn,
+} from "@quorate/client";
+import { inBackground, LinkedSignal, sleep } from "@quorate/platform";
 
 import { OwnershipLostError, type OwnershipLoss } from "./errors.ts";
 import { abandonPlace, leaveQueue, type HeadPlace } from "./owner-queue.ts";

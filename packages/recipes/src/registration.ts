@@ -14,30 +14,35 @@
 import { setMaxListeners } from "node:events";
 
 import {
+  callOptionNames,
+  type CallOptions,
   callOptionsOf,
+  checkChoice,
+  checkOptions,
+  type Client,
   compare,
+  type Comparison,
   EtcdError,
   formatInstance,
-  LeaseLostError,
-  op,
-  ServerError,
-  WatchCompactedError,
-  type CallOptions,
-  type Client,
-  type Comparison,
   type Instance,
   type KeyValue,
+  LeaseLostError,
+  op,
+  type OptionNames,
+  ServerError,
   type Txn,
+  WatchCompactedError,
   type WatchEvent,
 } from "@quorate/client";
 import {
-  callOptionNames,
-  checkChoice,
-  checkOptions,
-  type OptionNames,
-} from "@quorate/client/internal";
-import { Backoff, LinkedSignal, messageOf, onAbort, sleep, within } from "@quorate/platform";
-import { inBackground } from "@quorate/platform/tracing";
+  Backoff,
+  inBackground,
+  LinkedSignal,
+  messageOf,
+  onAbort,
+  sleep,
+  within,
+} from "@quorate/platform";
 
 import {
   InstanceConflictError,

@@ -1,12 +1,14 @@
 import {
-  isServiceName,
-  parseInstance,
   type CallOptions,
+  checkOptions,
   type Client,
+  explainRefusal,
   type Instance,
+  isServiceName,
   type KeyValue,
+  parseInstance,
+  withJsonForm,
 } from "@quorate/client";
-import { checkOptions, explainRefusal, withJsonForm } from "@quorate/client/internal";
 
 import { waitOptionNames } from "./arguments.ts";
 import { InvalidInstanceError } from "./errors.ts";

@@ -1,4 +1,4 @@
-import { checkOptions } from "@quorate/client/internal";
+import { checkOptions } from "@quorate/client";
 
 import { checkName, checkWait } from "./arguments.ts";
 import { LimitMismatchError } from "./errors.ts";

@@ -1,5 +1,13 @@
-import type { CallOptions, Client, HoldOptions, Lease, LeaseReference } from "@quorate/client";
-import { checkOptions, holdOptionNames, type OptionNames } from "@quorate/client/internal";
+import {
+  type CallOptions,
+  checkOptions,
+  type Client,
+  holdOptionNames,
+  type HoldOptions,
+  type Lease,
+  type LeaseReference,
+  type OptionNames,
+} from "@quorate/client";
 
 /** Options of {@link openSession}. */
 export interface SessionOptions extends HoldOptions {

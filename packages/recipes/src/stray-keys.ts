@@ -8,8 +8,7 @@
  * of its TTL.
  */
 import { compare, op, toText } from "@quorate/client";
-import { backoffMillis, sleep } from "@quorate/platform";
-import { inBackground } from "@quorate/platform/tracing";
+import { backoffMillis, inBackground, sleep } from "@quorate/platform";
 
 import type { Session } from "./session.ts";
 import { untilAvailable } from "./signals.ts";

@@ -1,12 +1,12 @@
-import type { KeyValue } from "@quorate/client";
 import {
-  CallError,
-  services,
   type BidiListener,
+  CallError,
   type Channel,
   type ChannelFactory,
+  type KeyValue,
+  services,
   type TxnRequest,
-} from "@quorate/client/sim";
+} from "@quorate/client";
 import type { SimScheduler } from "../../../test/support/sim/index.ts";
 
 const { kv, lease, watch } = services;

@@ -2,8 +2,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { connect, TransportError, type Client } from "@quorate/client";
-import { CallError, services, type TxnRequest } from "@quorate/client/sim";
+import {
+  CallError,
+  type Client,
+  connect,
+  services,
+  TransportError,
+  type TxnRequest,
+} from "@quorate/client";
 import { SimClock, SimScheduler, SimTimers } from "../../../test/support/sim/index.ts";
 import {
   InvalidInstanceError,

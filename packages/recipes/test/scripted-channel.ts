@@ -1,4 +1,4 @@
-import { CallError, type Channel, type ChannelFactory } from "@quorate/client/sim";
+import { CallError, type Channel, type ChannelFactory } from "@quorate/client";
 
 interface MethodLike<Request, ResponseInit> {
   readonly path: string;

@@ -8,8 +8,7 @@
  *
  * The rows are beside the history, which every agent may write and nobody mirrors.
  */
-import type { CallOptions, Client } from "@quorate/client";
-import type { ProgramReport } from "@quorate/client/internal";
+import type { CallOptions, Client, ProgramReport } from "@quorate/client";
 import { parseFields } from "@quorate/platform";
 import * as z from "zod";
 

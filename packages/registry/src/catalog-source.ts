@@ -3,10 +3,25 @@
  * for, or from mirrors of everything. The mirrors serve whole catalogs, and stores that serve no
  * parts, such as etcd.
  */
-import { type Client, EtcdError, type KeyValue, Mirror, type MirrorUpdate } from "@quorate/client";
-import { catalogParts, PartFollower, PartTable } from "@quorate/client/internal";
-import { deferred, LinkedSignal, messageOf, onAbort, sleep, within } from "@quorate/platform";
-import { FailureLog } from "@quorate/platform/internal";
+import {
+  catalogParts,
+  type Client,
+  EtcdError,
+  type KeyValue,
+  Mirror,
+  type MirrorUpdate,
+  PartFollower,
+  PartTable,
+} from "@quorate/client";
+import {
+  deferred,
+  FailureLog,
+  LinkedSignal,
+  messageOf,
+  onAbort,
+  sleep,
+  within,
+} from "@quorate/platform";
 import { CatalogError } from "./errors.ts";
 import type { ForeignRow } from "./foreign-rows.ts";
 import type { Row } from "./rows.ts";

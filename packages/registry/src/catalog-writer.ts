@@ -6,8 +6,7 @@
  * Registrations that come together share a transaction: see `registration-groups.ts`.
  */
 import { isDeepStrictEqual } from "node:util";
-import { compare, op, type Comparison, type Operation } from "@quorate/client";
-import { catalogParts } from "@quorate/client/internal";
+import { catalogParts, compare, type Comparison, op, type Operation } from "@quorate/client";
 import type { Catalog } from "./catalog.ts";
 import type {
   CheckDefinition,

@@ -1,6 +1,13 @@
 import { isDeepStrictEqual } from "node:util";
-import { Mirror, type Client, type KeyValue, type MirrorUpdate } from "@quorate/client";
-import { type CarriedLeases, catalogParts, FirstRead } from "@quorate/client/internal";
+import {
+  type CarriedLeases,
+  catalogParts,
+  type Client,
+  FirstRead,
+  type KeyValue,
+  Mirror,
+  type MirrorUpdate,
+} from "@quorate/client";
 import { Deadline, LinkedSignal, sleep } from "@quorate/platform";
 import { CatalogSource } from "./catalog-source.ts";
 import {

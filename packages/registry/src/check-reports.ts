@@ -11,8 +11,7 @@
  * last result is remembered until it expires: if the store loses the row or cannot be reached, it
  * is written again.
  */
-import { compare, type EtcdError, op } from "@quorate/client";
-import { LeaseBatches } from "@quorate/client/internal";
+import { compare, type EtcdError, LeaseBatches, op } from "@quorate/client";
 import type { Catalog } from "./catalog.ts";
 import type { CatalogWriter, LeasedState } from "./catalog-writer.ts";
 import {

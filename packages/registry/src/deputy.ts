@@ -1,4 +1,4 @@
-import { catalogParts, deputyCount } from "@quorate/client/internal";
+import { catalogParts, deputyCount } from "@quorate/client";
 import type { Timer } from "@quorate/platform";
 import type { Catalog } from "./catalog.ts";
 

@@ -1,43 +1,72 @@
+export { catalogParts } from "@quorate/client";
+export {
+  type AgentProblemCode,
+  type AgentReport,
+  agentReportPrefix,
+  readAgentReports,
+} from "./agent-reports.ts";
+export { CatalogWriter, type LeasedState, type NodeChange } from "./catalog-writer.ts";
 export {
   Catalog,
-  type CatalogListener,
   type CatalogOptions,
+  type LoadedViews,
+  partOf,
   serviceTopic,
+  type StandIn,
   type Topic,
 } from "./catalog.ts";
-export {
-  CatalogWriter,
-  type LeasedState,
-  type NodeChange,
-  type RegisterOptions,
-} from "./catalog-writer.ts";
-export type { CheckResult } from "./check-reports.ts";
 export {
   type AgentProbe,
   type CheckDefinition,
   type CheckState,
   type Locality,
   type Maintenance,
+  maxCheckMillis,
   type NamedPort,
   type NodeDefinition,
   type Probe,
-  type ProbeTls,
   type ServiceDefinition,
   type Status,
   worstOf,
 } from "./definitions.ts";
-export { CatalogError } from "./errors.ts";
-export type { ForeignSource } from "./foreign-rows.ts";
-export type { CheckChange } from "./history/changes.ts";
+export { Deputy } from "./deputy.ts";
+export { CatalogError, isDenied } from "./errors.ts";
+export { foreignFormats, type ForeignSource } from "./foreign-rows.ts";
+export { registerResolver, type ResolverOptions } from "./grpc-js/resolver.ts";
+export { followHistory } from "./history/follow-history.ts";
 export { HistoryRecorder } from "./history/history-recorder.ts";
-export { type HistoryEntry, readHistory, type ReadHistoryOptions } from "./history/read-history.ts";
-export { LocalNode, type LocalNodeOptions, type LocalView } from "./local-node.ts";
+export { defaultHistoryRoot } from "./history/history-rows.ts";
+export { type HistoryEntry, readHistory } from "./history/read-history.ts";
+export { parseTargetQuery, scrapeTarget, targetGroups } from "./http-sd.ts";
+export { LocalNode, type LocalNodeOptions } from "./local-node.ts";
 export { type NodeDirectory, openNodeDirectory } from "./owned/node-directory.ts";
-export type { RegistrationOptions } from "./registrations.ts";
-export { NoInstanceError, Picker, type PickerCatalog, type PickerOptions } from "./picker.ts";
-export { readService, type ReadServiceOptions } from "./read-service.ts";
-export { defaultCatalogRoot } from "./rows.ts";
 export {
+  agentPrefixOfAliveRow,
+  aliveKeyOfRow,
+  catalogRowLabel,
+  isDiscoveryRow,
+} from "./past-rows.ts";
+export { NoInstanceError, Picker, type PickerOptions } from "./picker.ts";
+export { AllowedTargets } from "./probes/allowed-targets.ts";
+export { firstAddress } from "./probes/first-address.ts";
+export type { ProbeResult } from "./probes/probe-result.ts";
+export { type ActiveProbe, runProbe } from "./probes/probes.ts";
+export { runScript } from "./probes/script-probe.ts";
+export { Thresholds } from "./probes/thresholds.ts";
+export {
+  type ProgramOutcome,
+  ProgramRows,
+  type ProgramRowsOptions,
+  setProgramMaintenance,
+} from "./program-rows.ts";
+export { isProgram } from "./programs.ts";
+export { readService } from "./read-service.ts";
+export { updateRegistryCopies } from "./registry-copies.ts";
+export { CatalogKeys, defaultCatalogRoot, findProblem, unescape } from "./rows.ts";
+export { concealedOf, type ConcealedProbe, publicDetailsOf } from "./secrets/concealed-probe.ts";
+export { hasResult, nodeItself, ownerIdOf } from "./states.ts";
+export {
+  agentCheckId,
   type Check,
   hasTags,
   hostPortOf,
@@ -46,10 +75,5 @@ export {
   type Node,
   type Service,
   weightOf,
+  zoneOf,
 } from "./views.ts";
-
-// For other packages only. These stay because they were released; new ones go into internal.ts.
-export { foreignFormats } from "./foreign-rows.ts";
-export { parseTargetQuery, scrapeTarget, targetGroups, type TargetQuery } from "./http-sd.ts";
-export { CatalogKeys } from "./rows.ts";
-export { agentCheckId } from "./views.ts";

@@ -1,5 +1,4 @@
-import type { CallOptions, Client } from "@quorate/client";
-import type { CarriedLeases } from "@quorate/client/internal";
+import type { CallOptions, CarriedLeases, Client } from "@quorate/client";
 import { type Timer, within } from "@quorate/platform";
 
 /**

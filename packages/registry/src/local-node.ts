@@ -1,7 +1,6 @@
 /** The node of an agent: keeps it alive in the catalog, and its registrations in the store. */
-import { catalogParts } from "@quorate/client/internal";
-import { sleep } from "@quorate/platform";
-import { FailureLog } from "@quorate/platform/internal";
+import { catalogParts } from "@quorate/client";
+import { FailureLog, sleep } from "@quorate/platform";
 import type { Catalog } from "./catalog.ts";
 import { CatalogWriter } from "./catalog-writer.ts";
 import { CheckReports, type CheckResult } from "./check-reports.ts";

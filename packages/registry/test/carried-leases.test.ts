@@ -1,8 +1,7 @@
 /** Leases that the probes of the catalog renew. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { connect, prefixEnd, toBytes } from "@quorate/client";
-import { catalogParts, PartFollower } from "@quorate/client/internal";
+import { catalogParts, connect, PartFollower, prefixEnd, toBytes } from "@quorate/client";
 import { deferred } from "@quorate/platform";
 import { SimClock, SimScheduler, SimTimers } from "../../../test/support/sim/index.ts";
 import { startMemberInProcess } from "../../../test/support/member-in-process.ts";

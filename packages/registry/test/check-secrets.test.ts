@@ -5,11 +5,11 @@ import {
   Catalog,
   CatalogWriter,
   type CheckDefinition,
+  concealedOf,
   LocalNode,
   openNodeDirectory,
   type Probe,
 } from "@quorate/registry";
-import { concealedOf } from "@quorate/registry/internal";
 import { SimulatedStore } from "../../rule-store/test/simulated-store.ts";
 import { checkOf, serviceOf } from "./definitions.ts";
 

@@ -2,13 +2,13 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
   Catalog,
+  followHistory,
   HistoryRecorder,
   type Instance,
   LocalNode,
   readHistory,
   type Status,
 } from "@quorate/registry";
-import { followHistory } from "@quorate/registry/internal";
 import { SimulatedStore } from "../../rule-store/test/simulated-store.ts";
 import { programInstance } from "../src/programs.ts";
 import { checkOf, serviceOf } from "./definitions.ts";

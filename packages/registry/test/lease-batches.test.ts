@@ -2,8 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { services } from "@quorate/api";
-import { type Client, connect } from "@quorate/client";
-import { LeaseBatches } from "@quorate/client/internal";
+import { type Client, connect, LeaseBatches } from "@quorate/client";
 import { Catalog, LocalNode } from "@quorate/registry";
 import { startMemberInProcess } from "../../../test/support/member-in-process.ts";
 import { connectTo, ScriptedServer } from "../../client/test/scripted-server.ts";

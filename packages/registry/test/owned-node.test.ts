@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { CallError, type ChannelFactory, services } from "@quorate/client/sim";
+import { CallError, type ChannelFactory, services } from "@quorate/client";
 import { SimFileSystem } from "../../../test/support/sim/index.ts";
 import {
   Catalog,

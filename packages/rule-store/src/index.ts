@@ -1,44 +1,25 @@
-export { RuleStore, type RuleStoreOptions } from "./rule-store.ts";
-export type { ChangeOptions, ChangeStamp, RuleEdit } from "./change-options.ts";
-export type { Moment, RuleSetChange } from "./history.ts";
-export type { AppliedDocument, KeyState, StoredNamespaces, StoredRuleSet } from "./stored-rules.ts";
-export { m3Keys, type RuleKeys } from "./keys.ts";
+export type { ChangeOptions, RuleEdit } from "./change-options.ts";
+export { checkRules } from "./check-rules.ts";
+export { usualMaxRuleBytes } from "./commit.ts";
 export {
   ChangeUnknownError,
   InvalidRulesError,
   NamespaceNotFoundError,
-  OptionsDeniedError,
   RuleConflictError,
-  RulesTooLargeError,
   RuleStoreError,
-  UnreadableRulesError,
-  VersionNotFoundError,
 } from "./errors.ts";
+export { authorize, type SimpleAuth } from "./http/authorize.ts";
+export { maxYamlBytes, readDocument } from "./http/read-document.ts";
+export { type RequestHandler, ruleApi, type RuleApiOptions, ruleRoutes } from "./http/rule-api.ts";
+export { inSlice } from "./in-slice.ts";
+export { isRulesKey, m3Keys } from "./keys.ts";
 export {
-  Matcher,
-  type LateChange,
   type Match,
+  Matcher,
   type MatcherOptions,
   type MatcherStatus,
   type PredictionOptions,
 } from "./matcher.ts";
-export type { LostRules } from "./lost-rules.ts";
-export type { RuleCount } from "./rule-counts.ts";
-export type { MirroredRuleSet, RuleView, UnreadableKey } from "./rule-mirror.ts";
-export { ruleApi, ruleRoutes, type RequestHandler, type RuleApiOptions } from "./http/rule-api.ts";
-export type { SimpleAuth } from "./http/authorize.ts";
-
-// For other packages only. These stay because they were released; new ones go into internal.ts.
-export { checkRules } from "./check-rules.ts";
-export { usualMaxRuleBytes } from "./commit.ts";
-export { pause } from "./pause.ts";
-export {
-  /** @deprecated Use `Mirror` of `@quorate/client`. */
-  WatchAge,
-} from "@quorate/client";
-export {
-  /** @deprecated Import it from `@quorate/http`. */
-  HttpError,
-  /** @deprecated Import it from `@quorate/http`. */
-  readBody,
-} from "@quorate/http";
+export type { RuleView } from "./rule-mirror.ts";
+export { RuleStore, type RuleStoreOptions } from "./rule-store.ts";
+export type { StoredRuleSet } from "./stored-rules.ts";

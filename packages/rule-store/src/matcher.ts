@@ -1,5 +1,4 @@
-import type { Client } from "@quorate/client";
-import { FirstRead } from "@quorate/client/internal";
+import { type Client, FirstRead } from "@quorate/client";
 import { predict, type Prediction, type SeriesType } from "@quorate/planner";
 import { deferred } from "@quorate/platform";
 import {

@@ -1,5 +1,11 @@
-import { connect, type Client } from "@quorate/client";
-import { CallError, services, type Channel, type ChannelFactory } from "@quorate/client/sim";
+import {
+  CallError,
+  type Channel,
+  type ChannelFactory,
+  type Client,
+  connect,
+  services,
+} from "@quorate/client";
 import {
   SeededRandom,
   SimClock,

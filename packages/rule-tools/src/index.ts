@@ -1,30 +1,64 @@
-export { convertRules } from "./import/convert.ts";
-export { ImportError } from "./import/find-sections.ts";
-export { type Effect, EffectTally } from "./effect.ts";
+export { DelayCheck, describeDelay } from "./delay/delay-check.ts";
+export { offsetFor, rawStream, type Stream } from "./delay/result-age.ts";
+export { type Drops, findDrops } from "./drops/drops.ts";
+export { formatDrops, seriesOf, type Spelling } from "./drops/relabel-file.ts";
+export { type Arrivals, EffectTally, type SeriesList } from "./effect.ts";
 export { ExpressionCheck, type ExpressionReport } from "./expressions/broken-expressions.ts";
+export { type Conflict, conflictsOf, type Harm } from "./expressions/conflicts.ts";
+export { ExpressionFinder, type PlacedExpression } from "./expressions/find-expressions.ts";
+export { hasLabel } from "./expressions/label-set.ts";
 export {
-  type Analysis,
+  loggedPlace,
+  Policy,
+  readerNameOf,
+  waiverOfWhole,
+  waiverTexts,
+} from "./expressions/policy.ts";
+export { type Cadence, otherLabel, whyTooLate } from "./expressions/replacement.ts";
+export { seriesMatching } from "./expressions/supposed-series.ts";
+export {
+  admitsName,
   analyzeExpression,
-  type Merge,
-  type Reading,
+  durationOf,
+  namesOf,
   type Use,
 } from "./expressions/uses.ts";
-export { formatAdvice } from "./suggest/advice-file.ts";
-export { costliestMetrics, type MetricCost } from "./suggest/costs.ts";
-export { Readers } from "./suggest/readers.ts";
-export { SeriesTable } from "./suggest/series-table.ts";
-export type { Advice, SuggestOptions } from "./suggest/advice.ts";
-export { suggestRules } from "./suggest/suggest.ts";
-
-// For other packages only. These stay because they were released; new ones go into internal.ts.
-export type { Arrivals, SeriesList } from "./effect.ts";
+export { maySelect, mentions, wordsOf } from "./expressions/words.ts";
 export { FamilyTypes } from "./family-types.ts";
-export { ExpressionFinder, type PlacedExpression } from "./expressions/find-expressions.ts";
-export { hasLabel, type LabelSet } from "./expressions/label-set.ts";
+export { convertRules } from "./import/convert.ts";
+export { formatAdvice } from "./suggest/advice-file.ts";
+export type { Advice, SuggestOptions } from "./suggest/advice.ts";
+export { costliestMetrics, type MetricCost } from "./suggest/costs.ts";
+export { processLabel, prometheusMetric } from "./suggest/family-rule.ts";
+export { type Reader, Readers } from "./suggest/readers.ts";
+export { SeriesTable } from "./suggest/series-table.ts";
+export { suggestRules } from "./suggest/suggest.ts";
 export {
-  type Cadence,
-  type Replacement,
-  whyTooLate,
-  whyValueChanges,
-} from "./expressions/replacement.ts";
-export { admitsName, namesOf } from "./expressions/uses.ts";
+  type Allowance,
+  compareAlerts,
+  compareValues,
+  type Curve,
+  type Difference,
+  type Episode,
+  type Sides,
+  type Verdict,
+  weightOf,
+} from "./verify/compare.ts";
+export {
+  allowsFolding,
+  literalPattern,
+  narrowed,
+  type Operands,
+  operandsOf,
+  selectorsOf,
+  withMatcher,
+  withoutLabels,
+} from "./verify/query-parts.ts";
+export {
+  hasComparison,
+  lookbackOf,
+  openSelectorsOf,
+  queryOf,
+  ruleKeyOf,
+  withChoices,
+} from "./verify/query-text.ts";

@@ -3,11 +3,12 @@ import { test } from "node:test";
 import {
   encodeLabels,
   increaseOfHistogram,
+  isFinerHistogram,
+  limitBuckets,
   type NativeHistogram,
   rereadBatch,
   sumOfHistograms,
 } from "@quorate/samples";
-import { isFinerHistogram, limitBuckets } from "@quorate/samples/internal";
 import { BatchWriter } from "../src/batch-writer.ts";
 import { InputBudget } from "../src/input-limits.ts";
 import { custom, observe } from "./observe.ts";

@@ -1,14 +1,13 @@
 /** The ports for clients, and the servers behind them. */
 import {
+  type GrpcJsServer,
   Http2RpcServer,
   type PortServer,
   type PortServerDependencies,
   type RefusedReason,
   type RpcMethod,
 } from "@quorate/grpc";
-import type { GrpcJsServer } from "@quorate/grpc/grpc-js";
-import { plainSettings } from "@quorate/platform/internal";
-import { RefusalLog } from "@quorate/platform/tls";
+import { plainSettings, RefusalLog } from "@quorate/platform";
 import type { ServerOptions } from "./config/options.ts";
 import { ConsoleProcess } from "./console-process.ts";
 import { noteHandshakeDelay } from "./handshake-delay.ts";
@@ -159,7 +158,7 @@ async function createRpcServer(
   const Transport =
     member.grpcTransport === "native"
       ? Http2RpcServer
-      : (await import("@quorate/grpc/grpc-js")).GrpcJsServer;
+      : (await import("./grpc-js-server.ts")).GrpcJsServer;
   const rpc = new Transport(
     {
       maxRequestBytes: maxRequestBytesOf(options),

@@ -12,10 +12,9 @@
  * The sockets are in a folder that only this user can enter. Calls through them carry the token of
  * the browser's user and no certificate, so the console can do nothing that its user could not.
  */
-import { existsSync, realpathSync } from "node:fs";
 import { mkdtemp, rm } from "node:fs/promises";
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { createRequire } from "node:module";
+import { builtFile, type Logger, messageOf, type Timer, type Timers } from "@quorate/platform";
 import { setPriority, tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Writable } from "node:stream";
@@ -23,13 +22,12 @@ import { PortServer, type RpcCall, type RpcServer } from "@quorate/grpc";
 import {
   admitRequest,
   createRouter,
+  exchange,
   type GuardOptions,
   respondWithText,
   type Router,
   siteRoutes,
 } from "@quorate/http";
-import { exchange } from "@quorate/http/client";
-import { type Logger, messageOf, type Timer, type Timers } from "@quorate/platform";
 import type { TlsSettings } from "./tls/tls-settings.ts";
 
 /** What a {@link ConsoleProcess} works with. */
@@ -155,14 +153,14 @@ function pass(
  * @throws Error if the page is not installed beside the member. Then the process has to say why.
  */
 async function readSite(): Promise<Router> {
-  const routes = await siteRoutes(findInstalled("@quorate/console", "dist/site"));
+  const routes = await siteRoutes(builtFile("console"));
   const guard = { allowedHosts: ["*"], corsOrigins: [] };
   return createRouter([{ root: "/console", routes }], { guard });
 }
 
 async function start(dependencies: ConsoleDependencies, onExit: () => void): Promise<Running> {
   const { rpc, tls, dataDirectory, timers, logger } = dependencies;
-  const program = findInstalled("@quorate/ctl", "dist/bundle/quoratectl.cjs");
+  const program = builtFile("quoratectl.js");
   const { spawn } = await import("node:child_process");
   // A container may have nothing else that can be written.
   const folder = await mkdtemp(join(tmpdir(), "quorate-")).catch(() =>
@@ -216,14 +214,4 @@ async function start(dependencies: ConsoleDependencies, onExit: () => void): Pro
 function tlsFlagsOf(tls: TlsSettings | undefined): Record<string, string | undefined> {
   const own = tls?.isCertificateRequired === true ? tls : undefined;
   return { cacert: tls?.trustedCaFile, cert: own?.clientCertFile, key: own?.clientKeyFile };
-}
-
-/** Finds a file of a package that is installed with the running program. */
-function findInstalled(name: string, path: string): string {
-  const main = realpathSync(process.argv[1] ?? process.execPath);
-  const found = (createRequire(main).resolve.paths(name) ?? [])
-    .map((folder) => join(folder, name, path))
-    .find((each) => existsSync(each));
-  if (found === undefined) throw new Error(`install ${name} beside @quorate/server`);
-  return found;
 }

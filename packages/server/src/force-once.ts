@@ -4,7 +4,7 @@
  * the flag has been used.
  */
 import { forceNewCluster, type OpenedStorage } from "@quorate/member";
-import { replaceFile } from "@quorate/platform/internal";
+import { replaceFile } from "@quorate/platform";
 import type { MemberOptions } from "./config/options.ts";
 import { checkMajorityIsLost, type JoinDependencies } from "./join.ts";
 

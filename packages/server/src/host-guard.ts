@@ -1,6 +1,5 @@
 /** The host names to which a member responds over plain HTTP, against DNS rebinding. */
-import type { GuardOptions } from "@quorate/http";
-import { pageGuardOf } from "@quorate/http/internal";
+import { type GuardOptions, pageGuardOf } from "@quorate/http";
 import type { MemberOptions } from "./config/options.ts";
 import { isOpenToNetwork } from "./config/url-reach.ts";
 

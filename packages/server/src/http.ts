@@ -13,7 +13,7 @@ import {
 } from "@quorate/gateway";
 import type { RouteTable } from "@quorate/http";
 import type { Member } from "@quorate/member";
-import type { PlainSettings } from "@quorate/platform/internal";
+import type { PlainSettings } from "@quorate/platform";
 import type { ApiGuards } from "./host-guard.ts";
 import { debugVariables } from "./node/debug-variables.ts";
 import type { LastHour } from "./node/last-hour.ts";

@@ -1,12 +1,28 @@
-export { startServer, type RunningServer, type ServerEvents } from "./server.ts";
-export { loadOptions, type LoadedOptions } from "./config/load.ts";
-export type { ClusterOptions, MemberOptions, ServerOptions } from "./config/options.ts";
-/** @deprecated Import these from `@quorate/snapshot`. */
 export {
-  RestoreError,
-  restoreSnapshot,
-  type Restored,
-  type RestoreOptions,
-} from "@quorate/snapshot";
-export { protocolVersion, softwareVersion } from "./version.ts";
-export type { AutoCompaction } from "@quorate/member";
+  type AutoCompaction,
+  AutoCompactor,
+  type Bootstrap,
+  defaultMemberLimits,
+  FrameKind,
+  type IncomingSnapshot,
+  Member,
+  type MemberLimits,
+  type MemberMeter,
+  type MemberTiming,
+  type OpenedStorage,
+  type OutgoingSnapshot,
+  type PeerAddress,
+  type PeerHandler,
+  type PeerTransport,
+} from "@quorate/member";
+export { BoltReader, restoreSnapshot } from "@quorate/snapshot";
+export { loadOptions } from "./config/load.ts";
+export { Publisher } from "./publish.ts";
+export { type RunningServer, startServer } from "./server.ts";
+export { Access } from "./services/auth/access.ts";
+export { compactThroughLog } from "./services/kv/compaction.ts";
+export { createMethods } from "./services/methods.ts";
+export { OpenStreams } from "./services/open-streams.ts";
+export { createHeaderEncoder, type ServiceContext } from "./services/service-context.ts";
+export { SliceScheduler } from "./services/slice-scheduler.ts";
+export { startTestCluster, type TestCluster } from "./testing/test-cluster.ts";

@@ -9,15 +9,17 @@
  * - `--join`: the member draws an id of its own, and asks the others to add it (see `Joiner`).
  */
 import {
-  type ClusterDescription,
-  type DescribedMember,
   type Bootstrap,
   bootstrapOf,
   checkInitialCluster,
+  type ClusterDescription,
+  type DescribedMember,
+  findSuccessor,
+  Joiner,
   JoinError,
+  JoinRecord,
   type OpenedStorage,
 } from "@quorate/member";
-import { findSuccessor, Joiner, JoinRecord } from "@quorate/member/internal";
 import {
   type Logger,
   NodeClock,

@@ -1,5 +1,5 @@
 import { PortServer, type ListenAddress, type PortServerDependencies } from "@quorate/grpc";
-import type { Certificates } from "@quorate/platform/tls";
+import type { Certificates } from "@quorate/platform";
 import { addressOf } from "@quorate/program";
 import { listenHost } from "./peer/peer-url.ts";
 import { isReserved, reservePort, takeReservation } from "./reserved-ports.ts";

@@ -2,20 +2,15 @@
 /** The command `quorate`: reads the settings, runs one member, and shuts it down cleanly. */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { escapeControls, type JsonLogger, messageOf } from "@quorate/platform";
-import { completeWord, completionScript, SystemdNotifier } from "@quorate/program";
-import { handleSignals } from "@quorate/program/internal";
+import { escapeControls, type JsonLogger, messageOf, tuneV8 } from "@quorate/platform";
+import { completeWord, completionScript, handleSignals, SystemdNotifier } from "@quorate/program";
 import { completeFlags, helpText } from "./config/flags.ts";
 import { loadOptions, type LoadedOptions } from "./config/load.ts";
 import { settingsByOrigin } from "./config/settings-log.ts";
 import { openLogger } from "./node/open-logger.ts";
-import { tuneV8 } from "@quorate/platform";
 import type { SelfHealingServer } from "./self-healing.ts";
 import type { RunningServer } from "./server.ts";
 import { commit, protocolVersion, softwareVersion } from "./version.ts";
-
-// For bin/run-bundle.js, which stores what V8 has compiled.
-export { withV8Defaults } from "@quorate/platform";
 
 void main();
 

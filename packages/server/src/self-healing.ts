@@ -14,13 +14,10 @@
 import { resolve } from "node:path";
 import {
   bootstrapOf,
-  type ClusterDescription,
-  type FirstStart,
-  StorageError,
-} from "@quorate/member";
-import {
   checkRoomAside,
+  type ClusterDescription,
   findSuccessor,
+  type FirstStart,
   isRebuildDue,
   isUnusableData,
   JoinRecord,
@@ -29,8 +26,9 @@ import {
   StaleDirectoryError,
   type Standby,
   StandbyError,
+  StorageError,
   surveyIntervalMillis,
-} from "@quorate/member/internal";
+} from "@quorate/member";
 import { deferred, type FileSystem, messageOf, type Runtime, sleep } from "@quorate/platform";
 import type { ClusterOptions, MemberOptions } from "./config/options.ts";
 import { type KnownCluster, knownClusterOf, RemovedMemberError } from "./join.ts";

@@ -1,29 +1,30 @@
 /** Assembles storage, member, peers, services and listeners into one running server. */
 import { dirname } from "node:path";
 import { services } from "@quorate/api";
-import type { RpcMethodName } from "@quorate/telemetry";
+import { type RpcMethodName, startTracing } from "@quorate/telemetry";
 import {
+  Admission,
   AutoCompactor,
+  type Generation,
   Member,
   type MemberTiming,
   type OpenedStorage,
   openNodeStorage,
 } from "@quorate/member";
-import { Admission, type Generation } from "@quorate/member/internal";
 import {
   deferred,
   type Logger,
+  memoryLimitBytes,
   NodeClock,
+  nodeMemory,
   NodeRandom,
   NodeTimers,
   within,
 } from "@quorate/platform";
 import { softwareVersion } from "@quorate/program";
 import type { MemberId } from "@quorate/raft";
-import { memoryLimitBytes, nodeMemory } from "@quorate/platform/internal";
 import type { MembershipView } from "@quorate/state-machine";
 import { ScheduledBackups } from "@quorate/snapshot";
-import { startTracing } from "@quorate/telemetry/internal";
 import { AuditLog } from "./audit/audit-log.ts";
 import { openClientListeners } from "./client-listeners.ts";
 import type { ServerOptions } from "./config/options.ts";

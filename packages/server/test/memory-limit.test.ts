@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type RangeRequestInit, type RequestOpInit, services } from "@quorate/api";
-import type { Memory } from "@quorate/platform/internal";
+import type { Memory } from "@quorate/platform";
 import { ServiceSetting } from "./support/service-setting.ts";
 
 const { kv, watch } = services;

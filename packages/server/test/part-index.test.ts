@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { encodeKeyValue } from "@quorate/api";
-import { catalogParts } from "@quorate/api/internal";
+import { catalogParts, encodeKeyValue } from "@quorate/api";
 import { indexRow } from "../src/services/catalog/indexed-row.ts";
 import { PartIndex } from "../src/services/catalog/part-index.ts";
 

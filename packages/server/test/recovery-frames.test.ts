@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Order, Report } from "@quorate/member/internal";
+import type { Order, Report } from "@quorate/member";
 import { toOrder, toReport } from "../src/peer/recovery-frames.ts";
 
 test("toReport and toOrder read every field that was sent", () => {

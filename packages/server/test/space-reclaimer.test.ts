@@ -5,10 +5,11 @@ import {
   encodeCompactionRequest,
   encodeDeleteRangeRequest,
   encodePutRequest,
+  recentEventMillis,
   services,
+  settledDeletionsKey,
   wireErrors,
 } from "@quorate/api";
-import { recentEventMillis, settledDeletionsKey } from "@quorate/api/internal";
 import type { Member } from "@quorate/member";
 import { DiskFullError } from "@quorate/mvcc";
 import { noopLogger } from "@quorate/platform";

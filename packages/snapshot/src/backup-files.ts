@@ -1,8 +1,7 @@
 /** The files of one member in a directory of scheduled backups. */
 import { basename, dirname, join } from "node:path";
-import type { BackupReport } from "@quorate/member/internal";
-import type { FileSystem } from "@quorate/platform";
-import { readText, replaceFile } from "@quorate/platform/internal";
+import type { BackupReport } from "@quorate/member";
+import { type FileSystem, readText, replaceFile } from "@quorate/platform";
 import { BoltError } from "./bolt-reader.ts";
 
 /** A backup, or a file that belongs to one. */

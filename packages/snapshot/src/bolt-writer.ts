@@ -11,7 +11,7 @@
  *     page 5      a: page 3, c: page 4   the branch above both is the root of the bucket
  *     page 6      key: bucket at page 5  the root of all buckets
  */
-import type { SnapshotRow } from "@quorate/mvcc/internal";
+import type { SnapshotRow } from "@quorate/mvcc";
 
 const pageSize = 4096;
 const headerSize = 16;

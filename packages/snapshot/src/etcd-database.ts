@@ -11,10 +11,9 @@ import { createHash } from "node:crypto";
 import { Writer, int64ExactSize, int64Size } from "@quorate/api";
 import { assert } from "@quorate/encoding";
 import type { Member } from "@quorate/member";
-import { keyFromBytes, metaKeys } from "@quorate/mvcc";
-import type { OpenSnapshot, SnapshotRow } from "@quorate/mvcc/internal";
+import { keyFromBytes, metaKeys, type OpenSnapshot, type SnapshotRow } from "@quorate/mvcc";
 import { type FileHandle, LinkedSignal, nextTurn, sleep, type Timers } from "@quorate/platform";
-import { decodeLeaseRow, type OpenStateSnapshot } from "@quorate/state-machine/internal";
+import { decodeLeaseRow, type OpenStateSnapshot } from "@quorate/state-machine";
 import { BoltWriter, rowOf } from "./bolt-writer.ts";
 
 /** What a snapshot is taken of. */

@@ -3,7 +3,7 @@
  * reports, so a recovery takes the microseconds since 2026, which outrun any write rate. That works
  * only if no revision is ever ahead of them.
  */
-import { bumpMin, clockRevisionMin } from "@quorate/member/internal";
+import { bumpMin, clockRevisionMin } from "@quorate/member";
 import { RestoreError } from "./restore-directory.ts";
 
 /**

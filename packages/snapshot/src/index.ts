@@ -1,10 +1,12 @@
-export { restoreSnapshot, type RestoreOptions } from "./restore.ts";
-export { RestoreError, restoreDirectory } from "./restore-directory.ts";
-export type { Restored } from "./etcd-import.ts";
-export { type MemberFlag, newMemberOf } from "./new-member.ts";
-export { inspectSnapshot, type SnapshotSummary } from "./inspect.ts";
-
-// For other packages only. These stay because they were released; new ones go into internal.ts.
+export { type Plan, recoverySocketName } from "@quorate/member";
+export { findNewestBackup, setAsideIfDamaged } from "./backup-files.ts";
 export { BoltReader } from "./bolt-reader.ts";
-export { chunksOf, StateReplacedError, writeEtcdDatabase } from "./etcd-database.ts";
-export { ScheduledBackups, type BackupMeter, type BackupOptions } from "./scheduled-backups.ts";
+export { type SendChunk, StateReplacedError, streamEtcdSnapshot } from "./etcd-database.ts";
+export type { Restored } from "./etcd-import.ts";
+export { inspectSnapshot, type SnapshotSummary } from "./inspect.ts";
+export { type MemberFlag, newMemberOf } from "./new-member.ts";
+export { readPrefixOfBackup, readPrefixOfOldData } from "./read-prefix.ts";
+export { completeRecovery, prepareRecovery } from "./recover-directory.ts";
+export { restoreDirectory, RestoreError } from "./restore-directory.ts";
+export { type RestoreOptions, restoreSnapshot } from "./restore.ts";
+export { type BackupMeter, type BackupOptions, ScheduledBackups } from "./scheduled-backups.ts";

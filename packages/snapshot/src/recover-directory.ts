@@ -9,10 +9,15 @@
  *     <data-dir>/old-SECONDS          the old data
  */
 import { dirname, join } from "node:path";
-import type { Bootstrap, OpenedStorage } from "@quorate/member";
-import { moveDataAside, type Order, toCommitted, writeGeneration } from "@quorate/member/internal";
-import type { FileSystem, Runtime } from "@quorate/platform";
-import { replaceFile } from "@quorate/platform/internal";
+import {
+  type Bootstrap,
+  moveDataAside,
+  type OpenedStorage,
+  type Order,
+  toCommitted,
+  writeGeneration,
+} from "@quorate/member";
+import { type FileSystem, replaceFile, type Runtime } from "@quorate/platform";
 import { computeClusterId } from "@quorate/state-machine";
 import { timeOfBackup } from "./backup-files.ts";
 import { streamEtcdSnapshot, writeAt } from "./etcd-database.ts";

@@ -10,11 +10,11 @@
 import { dirname, join, relative } from "node:path";
 import {
   appendRestoreEntry,
-  restoringName,
   type OpenedStorage,
+  recoverySocketName,
+  restoringName,
   type StorageOptions,
 } from "@quorate/member";
-import { recoverySocketName } from "@quorate/member/internal";
 import { MvccError } from "@quorate/mvcc";
 import { FileSystemError, type FileSystem, type Timers } from "@quorate/platform";
 import { BoltError, BoltReader } from "./bolt-reader.ts";

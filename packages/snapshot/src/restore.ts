@@ -11,14 +11,14 @@
 import { lchown, readdir, realpath, stat } from "node:fs/promises";
 import { join } from "node:path";
 import {
-  StorageError,
   bootstrapOf,
   checkInitialCluster,
   type FirstStart,
   type NodeStorageOptions,
   openNodeStorage,
+  StorageError,
+  writeGeneration,
 } from "@quorate/member";
-import { writeGeneration } from "@quorate/member/internal";
 import { NodeClock, NodeFileSystem, NodeRandom, NodeTimers, noopLogger } from "@quorate/platform";
 import type { Restored } from "./etcd-import.ts";
 import { bumpedRevision, defaultBump } from "./first-revision.ts";

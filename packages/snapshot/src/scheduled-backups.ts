@@ -17,9 +17,8 @@
  */
 import { stat } from "node:fs/promises";
 import { basename, join } from "node:path";
-import { haveDiverged, urlPairsOf } from "@quorate/member/internal";
-import type { Member } from "@quorate/member";
-import { maxReserveBytes, requireFreeSpace } from "@quorate/mvcc/internal";
+import { haveDiverged, type Member, urlPairsOf } from "@quorate/member";
+import { maxReserveBytes, requireFreeSpace } from "@quorate/mvcc";
 import type {
   Clock,
   Counter,

@@ -1,103 +1,68 @@
 export {
-  StateMachine,
-  type AlarmView,
-  type AppliedBatch,
-  type AppliedEntry,
-  type AuthView,
-  type CommittedEntry,
-  type ConfigurationEntry,
-  type LeaseView,
-  type MembershipView,
-  type NormalEntry,
-  type StateMachineOptions,
-  type StateMachineSnapshot,
-} from "./state-machine.ts";
+  type AccessState,
+  checkKeysAccess,
+  checkRangeAccess,
+  checkRoot,
+  checkTxnAccess,
+} from "./auth-access.ts";
+export { type AuthChange, encodeAuthChange, encodeUserRequest } from "./auth-request.ts";
+export { type AuthListener, type KeyAccess, rootName } from "./auth-table.ts";
+export { BatchReader } from "./batch-reader.ts";
 export {
+  checkBatch,
   decodeBatch,
   encodeBatch,
-  type BatchRequest,
+  firstSequence,
+  joinBatches,
+  maxRequestOverheadBytes,
   type ProposedRequest,
   type RequestId,
 } from "./batch.ts";
-export type { RequestKind } from "./request-kind.ts";
-export type { RequestOutcome, RequestRefusal } from "./outcome.ts";
-export type { MemberView } from "./member-table.ts";
+export { toDowngradeVersion } from "./cluster-version.ts";
+export type { MemberConfiguration } from "./configuration.ts";
 export {
   ApplyFailedError,
   MalformedBatchError,
   MalformedRequestError,
+  MemberChangeError,
   RequestError,
   StateMachineError,
-  type RequestErrorCode,
   type StateMachineErrorCode,
+  toMemberErrorCode,
 } from "./errors.ts";
-
-// For other packages only. These stay because they were released; new ones go into internal.ts.
-export { digestParts, type DigestSteps, type StateDigest } from "./state-digest.ts";
-export {
-  checkBatch,
-  firstSequence,
-  joinBatches,
-  maxRequestOverheadBytes,
-  requestOverheadMaxBytes,
-} from "./batch.ts";
-export { BatchReader } from "./batch-reader.ts";
 export type { BatchPosition, HeldBatch, HeldBatches } from "./held-batch.ts";
+export { highOfId, idOfHalves, IdTable, lowOfId } from "./id-table.ts";
+export { type InitialCluster, parseInitialCluster } from "./initial-cluster.ts";
 export {
-  decodeRequest,
-  minLeaseTtlSeconds,
-  normalizeLeaseGrant,
-  type DecodedRequest,
-  type RequestMessages,
-} from "./request.ts";
+  type ClusterVersionRequest,
+  encodeClusterVersionRequest,
+  encodeLeaseExpireRequest,
+  encodeMemberAttributes,
+  type LeaseExpireRequest,
+} from "./internal-request.ts";
+export type { KeyChange, KeyChangeListener, RequestOrigin } from "./key-changes.ts";
+export { decodeLeaseRow, type LeaseRecord, LeaseTable, maxLeaseTtlSeconds } from "./lease-table.ts";
+export { decodeMemberChange, encodeMemberChange, type MemberChange } from "./member-change.ts";
+export {
+  checkLearnerReady,
+  checkMemberChange,
+  checkQuorumAfter,
+  isCaughtUp,
+  type RequestedMemberChange,
+} from "./member-check.ts";
+export { computeClusterId, computeMemberId } from "./member-id.ts";
+export type { MemberAttributes, MemberRecord } from "./member-table.ts";
 export type {
   AppliedDeleteRange,
   AppliedMessage,
   AppliedOperation,
   AppliedPut,
-  AppliedRange,
-  AppliedResponse,
   AppliedTxn,
-  LeaseExpireResponse,
-  MemberAttributesResponse,
+  RequestOutcome,
   ResponseMessages,
 } from "./outcome.ts";
-export {
-  encodeAuthChange,
-  encodeUserRequest,
-  type AuthChange,
-  type UserRequest,
-} from "./auth-request.ts";
-export {
-  checkKeysAccess,
-  checkRangeAccess,
-  checkRoot,
-  checkTxnAccess,
-  type AccessState,
-} from "./auth-access.ts";
-export { rootName, type AuthListener, type KeyAccess } from "./auth-table.ts";
+export { normalizePeerUrls } from "./peer-urls.ts";
 export { PutCommand } from "./put-command.ts";
-export { toDeleteRangeResponse, toPutResponse, toTxnResponse } from "./wire-response.ts";
-export {
-  encodeClusterVersionRequest,
-  encodeLeaseExpireRequest,
-  encodeMemberAttributes,
-  type ClusterVersionRequest,
-  type LeaseExpireRequest,
-} from "./internal-request.ts";
-export {
-  checkDeleteRangeRequest,
-  checkLeaseGrantRequest,
-  checkPut,
-  checkRangeRequest,
-  checkTxnRequest,
-  defaultMaxTxnOps,
-  isReadOnlyTxn,
-  isSerializableTxn,
-  maxTxnDepth,
-  txnDepthMax,
-} from "./request-check.ts";
-export { decodeBoundedTxn } from "./txn-request.ts";
 export {
   defaultQuotaBytes,
   isQuotaExceeded,
@@ -106,40 +71,33 @@ export {
   quotaBytesOf,
   txnCostBytes,
 } from "./quota.ts";
-export { highOfId, IdTable, idOfHalves, lowOfId } from "./id-table.ts";
-export {
-  LeaseTable,
-  leaseTtlMaxSeconds,
-  maxLeaseTtlSeconds,
-  type LeaseRecord,
-} from "./lease-table.ts";
-export { toDowngradeVersion } from "./cluster-version.ts";
-export type { Alarm } from "./alarm-table.ts";
-export type { MemberAttributes, MemberRecord } from "./member-table.ts";
-export type { MemberConfiguration } from "./configuration.ts";
-export {
-  decodeMemberChange,
-  encodeMemberChange,
-  type MemberAddress,
-  type MemberChange,
-  type MemberChangeContext,
-} from "./member-change.ts";
-export {
-  checkLearnerReady,
-  isCaughtUp,
-  checkMemberChange,
-  checkQuorumAfter,
-  type Connectivity,
-  type MemberCheckOptions,
-  type RequestedMemberChange,
-} from "./member-check.ts";
-export { parseInitialCluster, type InitialCluster, type InitialMember } from "./initial-cluster.ts";
-export { computeClusterId, computeMemberId } from "./member-id.ts";
-export { normalizePeerUrls } from "./peer-urls.ts";
-export {
-  MemberChangeError,
-  toMemberErrorCode,
-  type MemberErrorCode,
-  type RefusedError,
-} from "./errors.ts";
 export { toRangeResponse } from "./range-query.ts";
+export {
+  checkDeleteRangeRequest,
+  checkLeaseGrantRequest,
+  checkPut,
+  checkRangeRequest,
+  checkTxnRequest,
+  isReadOnlyTxn,
+  isSerializableTxn,
+  maxTxnDepth,
+} from "./request-check.ts";
+export type { RequestKind } from "./request-kind.ts";
+export {
+  type DecodedRequest,
+  decodeRequest,
+  minLeaseTtlSeconds,
+  normalizeLeaseGrant,
+  type RequestMessages,
+} from "./request.ts";
+export { digestParts, type DigestSteps, type StateDigest } from "./state-digest.ts";
+export {
+  type AppliedEntry,
+  type CommittedEntry,
+  type MembershipView,
+  type OpenStateSnapshot,
+  StateMachine,
+  type StateMachineSnapshot,
+} from "./state-machine.ts";
+export { decodeBoundedTxn } from "./txn-request.ts";
+export { toDeleteRangeResponse, toPutResponse, toTxnResponse } from "./wire-response.ts";

@@ -1,5 +1,5 @@
 import { toRevision, type RangeQuery, type RangeResult } from "@quorate/mvcc";
-import { type Memory, ReadBudget, ReadTooLargeError } from "@quorate/platform/internal";
+import { type Memory, ReadBudget, ReadTooLargeError } from "@quorate/platform";
 
 /**
  * Most bytes of pairs in the response to a transaction. Clients accept messages of 4 MiB by

@@ -12,16 +12,16 @@
 import type { RangeRequest, TxnRequest } from "@quorate/api";
 import { assert } from "@quorate/encoding";
 import {
-  MvccError,
-  MvccStore,
   type Backend,
   type Key,
+  MvccError,
+  MvccStore,
+  type OpenSnapshot,
   type RangeCursor,
   type RangeResult,
   type StoreDependencies,
   type StoreOptions,
 } from "@quorate/mvcc";
-import type { OpenSnapshot } from "@quorate/mvcc/internal";
 import { AlarmTable } from "./alarm-table.ts";
 import { AuthTable } from "./auth-table.ts";
 import type { RequestId } from "./batch.ts";

@@ -9,8 +9,7 @@ import {
   TraceIdRatioBasedSampler,
   TracerProvider,
 } from "@opentelemetry/sdk-trace";
-import { type Logger, NodeTimers, within } from "@quorate/platform";
-import type { TraceCaller, Tracing } from "@quorate/platform/tracing";
+import { type Logger, NodeTimers, type TraceCaller, type Tracing, within } from "@quorate/platform";
 
 /** Where a program sends its spans, which, and under what name. */
 export interface OtlpOptions {

@@ -1,19 +1,4 @@
-export {
-  WriteAheadLog,
-  type OnDurable,
-  type WalCreation,
-  type WalStatus,
-} from "./write-ahead-log.ts";
-export type { WalAppend, WalMetadata } from "./payloads.ts";
-export type { RecoveredLog } from "./recovery.ts";
-export {
-  defaultWalOptions,
-  noopWalInstruments,
-  type WalDependencies,
-  type WalInstruments,
-  type WalOptions,
-} from "./options.ts";
-export { logWalEvents, type WalEvent } from "./events.ts";
+export { crc32c } from "@quorate/encoding";
 export {
   SnapshotCorruptError,
   WalClosedError,
@@ -25,23 +10,25 @@ export {
   WalMismatchError,
   WalMissingError,
   WalVersionError,
-  type CorruptionDetails,
-  type WalErrorCode,
 } from "./errors.ts";
+export { logWalEvents, type WalEvent } from "./events.ts";
+export { inspectSegment } from "./inspect.ts";
+export type { WalDependencies, WalInstruments } from "./options.ts";
+export {
+  decodeAppend,
+  decodeSegmentHead,
+  type SegmentHead,
+  type WalAppend,
+  type WalMetadata,
+} from "./payloads.ts";
+export { readRecord } from "./record.ts";
+export type { RecoveredLog } from "./recovery.ts";
+export { parseSegmentName } from "./segment-file.ts";
 export {
   cleanSnapshots,
   listSnapshots,
-  snapshotChecksumBytes,
   snapshotName,
   SnapshotWriter,
   verifySnapshot,
-  type SnapshotFile,
 } from "./snapshot-files.ts";
-
-// For other packages only. These stay because they were released; new ones go into internal.ts.
-export { crc32c } from "@quorate/encoding";
-export { inspectSegment, type RecordSummary, type SegmentSummary } from "./inspect.ts";
-export { decodeAppend, decodeSegmentHead, type SegmentHead } from "./payloads.ts";
-export { readRecord, type RecordProblem, type RecordType, type ScannedRecord } from "./record.ts";
-export { parseSegmentName } from "./segment-file.ts";
-export type { SegmentTail } from "./segment-scan.ts";
+export { WriteAheadLog } from "./write-ahead-log.ts";

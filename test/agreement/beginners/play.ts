@@ -1,6 +1,6 @@
 /** Runs an aggregator's log and leader through a case, on a driven clock. */
 import assert from "node:assert/strict";
-import { checkRuleFile } from "@quorate/operations/rules";
+import { checkRuleFile } from "@quorate/operations";
 import { SimFileSystem } from "../../support/sim/index.ts";
 import { decodeLabels, isStaleMarker, readBatch } from "@quorate/samples";
 import type { Flush } from "../../../packages/aggregator/src/model/flush.ts";

@@ -4,7 +4,7 @@
  */
 import { execFile } from "node:child_process";
 import { readFileSync } from "node:fs";
-import type { Diagnosis, Finding } from "@quorate/operations/doctor";
+import type { Diagnosis, Finding } from "@quorate/operations";
 import type { Day } from "../day.ts";
 import { addressOf, operator } from "../hosts.ts";
 import { type AnyEntry, now } from "../journal.ts";

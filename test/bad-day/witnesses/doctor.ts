@@ -3,7 +3,7 @@
  * trouble soon.
  */
 import { setTimeout as pause } from "node:timers/promises";
-import { diagnose } from "@quorate/operations/doctor";
+import { diagnose } from "@quorate/operations";
 import type { Day } from "../day.ts";
 import { seconds } from "../history.ts";
 import { operator } from "../hosts.ts";

@@ -6,12 +6,17 @@
  * those would take most of the machine. Its data directory is in memory.
  */
 import { decodeFollowResponse, encodeFollowResponse, services } from "@quorate/api";
-import { connectToStore, createHttp2Channel } from "@quorate/client";
-import { StoreGuard } from "@quorate/client/internal";
+import { connectToStore, createHttp2Channel, StoreGuard } from "@quorate/client";
 import { ConsulApi } from "@quorate/consul-api";
 import { SeededRandom, SimFileSystem } from "../../support/sim/index.ts";
-import { Catalog, HistoryRecorder, LocalNode, openNodeDirectory } from "@quorate/registry";
-import { catalogParts, followHistory } from "@quorate/registry/internal";
+import {
+  Catalog,
+  catalogParts,
+  followHistory,
+  HistoryRecorder,
+  LocalNode,
+  openNodeDirectory,
+} from "@quorate/registry";
 import type { AgentOptions } from "../../../packages/agent/src/options.ts";
 import { Reporter } from "../../../packages/agent/src/reporter.ts";
 import { SelfExamination } from "../../../packages/agent/src/self-examination.ts";

@@ -1,6 +1,6 @@
 /** A snapshot holds the state after one entry of the log, whatever else went on (N1). */
 import { decodeStored, isTombstoneKey, keyFromBytes, mainOf } from "@quorate/mvcc";
-import { BoltReader } from "@quorate/server/member";
+import { BoltReader } from "@quorate/server";
 import type { StateMachine } from "@quorate/state-machine";
 import type { Coverage } from "../coverage.ts";
 import { TruthView } from "../history/truth-view.ts";

@@ -1,4 +1,4 @@
-import type { MemberTiming } from "@quorate/server/member";
+import type { MemberTiming } from "@quorate/server";
 import type { Coverage } from "../coverage.ts";
 import type { ObservedProcess, WorldObserver } from "../world/observer.ts";
 import { check } from "./check-failure.ts";

@@ -1,5 +1,5 @@
 import { decodeMessage, encodeMessage, RaftCodecError, type Message } from "@quorate/raft";
-import { FrameKind } from "@quorate/server/member";
+import { FrameKind } from "@quorate/server";
 import { CheckFailure } from "./check-failure.ts";
 
 let lastPayload: Uint8Array | undefined;

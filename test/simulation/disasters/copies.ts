@@ -2,8 +2,7 @@
  * Finds out which writes a host's disks held at one moment. Each write has a key of its own, such
  * as `w/17;`.
  */
-import type { OpenedStorage, StorageOptions } from "@quorate/member";
-import { isUnusableData } from "@quorate/member/internal";
+import { isUnusableData, type OpenedStorage, type StorageOptions } from "@quorate/member";
 import { noopLogger } from "@quorate/platform";
 import type { SimFileSystem } from "../../support/sim/index.ts";
 import { openSimStorage, type SimStorageSetting } from "../../support/sim-storage.ts";

@@ -3,10 +3,11 @@
  * disks and sockets.
  */
 import type { RpcMethod } from "@quorate/grpc";
-import type { Bootstrap, ClusterDescription } from "@quorate/member";
 import {
   Admission,
   type AskPeer,
+  type Bootstrap,
+  type ClusterDescription,
   isRebuildDue,
   Joiner,
   JoinRecord,
@@ -14,7 +15,7 @@ import {
   type JoinResponse,
   type Order,
   Recovery,
-} from "@quorate/member/internal";
+} from "@quorate/member";
 import { codeOf, type FileSystem, noopCounter, noopGauge, type Runtime } from "@quorate/platform";
 import type { SeededRandom } from "../../support/sim/index.ts";
 import {
@@ -29,9 +30,13 @@ import {
   Publisher,
   type ServiceContext,
   SliceScheduler,
-} from "@quorate/server/member";
-import { ScheduledBackups } from "@quorate/snapshot";
-import { completeRecovery, findNewestBackup, prepareRecovery } from "@quorate/snapshot/internal";
+} from "@quorate/server";
+import {
+  completeRecovery,
+  findNewestBackup,
+  prepareRecovery,
+  ScheduledBackups,
+} from "@quorate/snapshot";
 import { knownClusterOf, RemovedMemberError } from "../../../packages/server/src/join.ts";
 import { SelfHealingServer } from "../../../packages/server/src/self-healing.ts";
 import type { ServerEvents } from "../../../packages/server/src/server.ts";

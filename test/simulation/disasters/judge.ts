@@ -2,8 +2,7 @@
  * Judges a run by what the troubles did, what callers were told, and what is on the disks (X1, X3,
  * X4, X7).
  */
-import type { Member } from "@quorate/member";
-import type { Order } from "@quorate/member/internal";
+import type { Member, Order } from "@quorate/member";
 import { parseFields } from "@quorate/platform";
 import { contentOf } from "../checkers/backup-checker.ts";
 import { check } from "../checkers/check-failure.ts";

@@ -1,6 +1,5 @@
 /** What an operator does: `quoratectl recover`, `snapshot restore`, and clearing away old data. */
-import type { Plan as RecoveryPlan, Wish } from "@quorate/member/internal";
-import { writeGeneration } from "@quorate/member/internal";
+import { type Plan as RecoveryPlan, type Wish, writeGeneration } from "@quorate/member";
 import type { FileSystem } from "@quorate/platform";
 import { restoreDirectory } from "@quorate/snapshot";
 import { parseInitialCluster } from "@quorate/state-machine";

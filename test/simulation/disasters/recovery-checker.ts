@@ -1,5 +1,5 @@
 /** Compares what a recovery has done with the sentences that the operator confirmed (X4, X5). */
-import type { Plan } from "@quorate/member/internal";
+import type { Plan } from "@quorate/member";
 import type { Content } from "../checkers/backup-checker.ts";
 import { check } from "../checkers/check-failure.ts";
 import type { Coverage } from "../coverage.ts";

@@ -1,5 +1,5 @@
 /** Carries out the troubles of a plan. They overlap freely. */
-import type { Wish } from "@quorate/member/internal";
+import type { Wish } from "@quorate/member";
 import type { SeededRandom } from "../../support/sim/index.ts";
 import { dataDirectory, namesIn } from "./copies.ts";
 import type { Trouble } from "./draw-disasters.ts";

@@ -1,6 +1,6 @@
 /** Moves the members of a plan far apart, with the settings that the manual names for that (V5). */
 import type { SeededRandom } from "../../support/sim/index.ts";
-import { defaultMemberLimits } from "@quorate/server/member";
+import { defaultMemberLimits } from "@quorate/server";
 import type { Plan } from "./plan.ts";
 
 /** Draws a round trip of up to a second. Faults are stretched with the election timeout. */

@@ -1,6 +1,6 @@
 /** Draws a plan from a seed: first what exists at all (D7), then how much of it, then when. */
 import { SeededRandom } from "../../support/sim/index.ts";
-import { defaultMemberLimits, type MemberLimits } from "@quorate/server/member";
+import { defaultMemberLimits, type MemberLimits } from "@quorate/server";
 import { calmFaults, drawLinkFaults, type LinkFaults } from "../world/link-faults.ts";
 import { atDistance } from "./distance.ts";
 import { drawDisasters } from "../disasters/draw-disasters.ts";

@@ -1,6 +1,6 @@
 /** Narrows a plan to one theme: what rarely comes together in a random subset does so there. */
 import { SeededRandom } from "../../support/sim/index.ts";
-import { defaultMemberLimits } from "@quorate/server/member";
+import { defaultMemberLimits } from "@quorate/server";
 import { drawFleet } from "../fleets/draw-fleet.ts";
 import { drawFaults, type FaultKind } from "./fault.ts";
 import type { Plan, WorkloadKind } from "./plan.ts";

@@ -7,7 +7,7 @@ import {
   type AutoCompaction,
   type MemberLimits,
   type MemberTiming,
-} from "@quorate/server/member";
+} from "@quorate/server";
 import { calmFaults, type LinkFaults } from "../world/link-faults.ts";
 import type { Disasters } from "../disasters/draw-disasters.ts";
 import type { FleetPlan } from "../fleets/draw-fleet.ts";

@@ -2,8 +2,14 @@
 import { EtcdError } from "@quorate/client";
 import { SimFileSystem } from "../../support/sim/index.ts";
 import { Registry } from "@quorate/recipes";
-import { Catalog, CatalogError, hostPortOf, LocalNode, openNodeDirectory } from "@quorate/registry";
-import { catalogParts } from "@quorate/registry/internal";
+import {
+  Catalog,
+  CatalogError,
+  catalogParts,
+  hostPortOf,
+  LocalNode,
+  openNodeDirectory,
+} from "@quorate/registry";
 import { checkOf, serviceOf } from "../../../packages/registry/test/definitions.ts";
 import { CheckFailure } from "../checkers/check-failure.ts";
 import type { ClientMachine } from "../world/client-machine.ts";

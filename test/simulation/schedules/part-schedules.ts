@@ -1,9 +1,7 @@
-import { op } from "@quorate/client";
-import { StoreGuard } from "@quorate/client/internal";
+import { op, StoreGuard } from "@quorate/client";
 import { SimFileSystem } from "../../support/sim/index.ts";
 import { Registry } from "@quorate/recipes";
-import { Catalog, type Instance, type Node } from "@quorate/registry";
-import { catalogParts } from "@quorate/registry/internal";
+import { Catalog, catalogParts, type Instance, type Node } from "@quorate/registry";
 import { hashOfSecret, managementId } from "../../../packages/consul-api/src/acl/records.ts";
 import { checkOf, serviceOf } from "../../../packages/registry/test/definitions.ts";
 import { plainPlan } from "../plan/plan.ts";

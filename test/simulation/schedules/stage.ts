@@ -1,6 +1,6 @@
 import type { Client } from "@quorate/client";
 import type { CrashDamage, SeededRandom } from "../../support/sim/index.ts";
-import type { Member } from "@quorate/server/member";
+import type { Member } from "@quorate/server";
 import { CheckFailure } from "../checkers/check-failure.ts";
 import { linksOf } from "../faults/network-faults.ts";
 import { untilDone } from "../workloads/pacing.ts";

@@ -5,11 +5,11 @@ import {
   type Placement,
   PlacementError,
   PlacementStore,
+  presencePrefix,
   removeInstances,
   replaceInstances,
   type SwitchOptions,
 } from "@quorate/placement";
-import { presencePrefix } from "@quorate/placement/internal";
 import type { SeededRandom } from "../../support/sim/index.ts";
 import { ChangeUnknownError, RuleStore, RuleStoreError } from "@quorate/rule-store";
 import { parseRules, planChanges, RuleChangeError } from "@quorate/rules";

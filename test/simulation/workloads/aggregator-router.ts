@@ -3,7 +3,7 @@
  * instant.
  */
 import type { Input } from "@quorate/aggregator";
-import type { RouteStatus } from "@quorate/placement/internal";
+import type { RouteStatus } from "@quorate/placement";
 import type { SeededRandom } from "../../support/sim/index.ts";
 import { Matcher } from "@quorate/rule-store";
 

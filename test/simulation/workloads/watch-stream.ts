@@ -6,7 +6,7 @@ import {
   type KeyValue,
   type WatchResponse,
 } from "@quorate/api";
-import type { Channel } from "@quorate/client/sim";
+import type { Channel } from "@quorate/client";
 import type { SeenEvent } from "../history/watch-history.ts";
 import { fromLatin1, latin1 } from "./pacing.ts";
 import type { WatchLog } from "./watch-log.ts";

@@ -9,7 +9,7 @@ import {
   type ResolvedOptions,
   type Runtime,
   type ServerStreamCall,
-} from "@quorate/client/sim";
+} from "@quorate/client";
 import type { Timer } from "@quorate/platform";
 import type { SeededRandom } from "../../support/sim/index.ts";
 import type { Coverage } from "../coverage.ts";

@@ -1,5 +1,4 @@
-import { connect, type Client } from "@quorate/client";
-import type { Channel } from "@quorate/client/sim";
+import { type Channel, type Client, connect } from "@quorate/client";
 import { SimClock } from "../../support/sim/index.ts";
 import { ProcessTimers } from "./process-timers.ts";
 import type { World } from "./world.ts";

@@ -6,7 +6,7 @@
  * What is sent over a cut link is not lost but late, as with TCP; what is lost is lost with its
  * connection.
  */
-import { parseEndpoint, type ChannelFactory } from "@quorate/client/sim";
+import { parseEndpoint, type ChannelFactory } from "@quorate/client";
 import type { SeededRandom, SimScheduler } from "../../support/sim/index.ts";
 import type { Coverage } from "../coverage.ts";
 import { SimChannel } from "./client-channel.ts";

@@ -3,16 +3,17 @@
  * paths of the peer network. A simulated machine is one disk with one id, so a member that loses
  * its disk, or moves its data aside, returns as another machine with the same name and address.
  */
-import type { Bootstrap, Member } from "@quorate/member";
 import {
   Admission,
   type AskPeer,
+  type Bootstrap,
   isRebuildDue,
   Joiner,
   JoinRecord,
   type JoinRequest,
   type JoinResponse,
-} from "@quorate/member/internal";
+  type Member,
+} from "@quorate/member";
 import type { FileSystem } from "@quorate/platform";
 import { check } from "../checkers/check-failure.ts";
 import { drawDelay } from "./link-faults.ts";

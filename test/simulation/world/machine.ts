@@ -3,10 +3,15 @@
  * may go on computing in a promise that nobody can take back, but nothing of it has an effect: its
  * timers, its connections and its file handles are dead.
  */
-import { SimClock, SimFileSystem, SimTimers, type SeededRandom } from "../../support/sim/index.ts";
+import {
+  type CrashDamage,
+  type SeededRandom,
+  SimClock,
+  SimFileSystem,
+  SimTimers,
+} from "../../support/sim/index.ts";
 import { toMemberId, type MemberId } from "@quorate/raft";
-import type { Bootstrap } from "@quorate/server/member";
-import type { CrashDamage } from "../../support/sim/index.ts";
+import type { Bootstrap } from "@quorate/server";
 import { Disk } from "./disk.ts";
 import { MemberProcess } from "./member-process.ts";
 import type { World } from "./world.ts";

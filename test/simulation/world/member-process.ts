@@ -17,7 +17,7 @@ import {
   type Bootstrap,
   type OpenedStorage,
   type ServiceContext,
-} from "@quorate/server/member";
+} from "@quorate/server";
 import type { StateMachine } from "@quorate/state-machine";
 import { SpaceReclaimer } from "../../../packages/server/src/services/maintenance/space-reclaimer.ts";
 import { noopMemberMeter } from "../../support/noop-member-meter.ts";

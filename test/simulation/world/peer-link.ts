@@ -1,4 +1,4 @@
-import { FrameKind } from "@quorate/server/member";
+import { FrameKind } from "@quorate/server";
 import { drawDelay } from "./link-faults.ts";
 import type { NetworkPath, NetworkProcess, PeerNetwork } from "./peer-network.ts";
 

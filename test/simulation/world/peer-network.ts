@@ -6,8 +6,7 @@
  * process's outgoing connection on a path.
  */
 import type { MemberId } from "@quorate/raft";
-import { FrameKind } from "@quorate/server/member";
-import type { PeerAddress, PeerHandler, PeerTransport } from "@quorate/server/member";
+import { FrameKind, type PeerAddress, type PeerHandler, type PeerTransport } from "@quorate/server";
 import type { SeededRandom, SimScheduler } from "../../support/sim/index.ts";
 import type { Coverage } from "../coverage.ts";
 import { calmFaults, type LinkFaults } from "./link-faults.ts";

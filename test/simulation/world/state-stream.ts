@@ -1,6 +1,6 @@
 /** A state on its way to a member: a stream that can be cut, slowed and damaged at any piece. */
 import { createHash } from "node:crypto";
-import type { IncomingSnapshot, OutgoingSnapshot } from "@quorate/server/member";
+import type { IncomingSnapshot, OutgoingSnapshot } from "@quorate/server";
 import { CheckFailure } from "../checkers/check-failure.ts";
 import { drawDelay } from "./link-faults.ts";
 import type { NetworkPath, NetworkProcess, PeerNetwork } from "./peer-network.ts";

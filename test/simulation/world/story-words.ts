@@ -3,7 +3,7 @@
  */
 import { services, type Method } from "@quorate/api";
 import type { Entry } from "@quorate/raft";
-import { FrameKind } from "@quorate/server/member";
+import { FrameKind } from "@quorate/server";
 import { decodeBatch, decodeRequest, PutCommand } from "@quorate/state-machine";
 import { messagesOf } from "../checkers/raft-frames.ts";
 

@@ -17,16 +17,16 @@
  * Functions of a range ignore markers, and `irate()` would go on showing the last slope. So a
  * companion repeats its last value a millisecond later.
  */
-import { usualReplicaLabels } from "@quorate/rules/internal";
+import { usualReplicaLabels } from "@quorate/rules";
 import { type Plan, withLabel } from "@quorate/planner";
 import {
   decodeLabels,
   encodeLabels,
+  limitBuckets,
   type NativeHistogram,
   type SeriesKey,
   staleMarker,
 } from "@quorate/samples";
-import { limitBuckets } from "@quorate/samples/internal";
 import { contentOf, fieldEnd, type SeriesRef } from "../series/series-ref.ts";
 import { type Gap, GapTable } from "./gap-table.ts";
 import { divide, mergeGaps, shareOf } from "./gaps.ts";

@@ -15,8 +15,12 @@
  * Each decision follows from a window's increases and from `OutputTotals`, so replicas decide
  * alike.
  */
-import { type NativeHistogram, sumOfHistograms } from "@quorate/samples";
-import { canAddHistograms, isFinerHistogram } from "@quorate/samples/internal";
+import {
+  canAddHistograms,
+  isFinerHistogram,
+  type NativeHistogram,
+  sumOfHistograms,
+} from "@quorate/samples";
 
 /** The most non-empty buckets of a result. Beyond that, its resolution is halved until it fits. */
 export const maxBuckets = 1_024;

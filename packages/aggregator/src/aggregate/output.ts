@@ -1,6 +1,5 @@
 import { isAlike, lastKeyOf, type Plan, resultKeysOf } from "@quorate/planner";
-import type { NativeHistogram, SeriesKey } from "@quorate/samples";
-import { limitBuckets } from "@quorate/samples/internal";
+import { limitBuckets, type NativeHistogram, type SeriesKey } from "@quorate/samples";
 import { writeCompanion } from "./companions.ts";
 import { emptied } from "./counter.ts";
 import type { Feeder } from "./feeds/feeder.ts";

@@ -13,7 +13,7 @@
  * then counts as the leader's next one. All scrapers read the same counter, so no increase is lost
  * or counted twice, however often they take turns.
  */
-import { usualReplicaLabels } from "@quorate/rules/internal";
+import { usualReplicaLabels } from "@quorate/rules";
 import { Sample } from "../model/sample.ts";
 import { absent } from "../series/interner.ts";
 import type { SeriesRef } from "../series/series-ref.ts";

@@ -1,4 +1,5 @@
 /** The store of an aggregator that runs alone: one member, in the aggregator's process. */
+import { loadOptions, startServer } from "@quorate/server";
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { type JsonLogger, type Logger, messageOf } from "@quorate/platform";
@@ -10,8 +11,6 @@ export async function startOwnStore(
   endpoints: readonly string[],
   logger: JsonLogger,
 ): Promise<RunningServer> {
-  // Other aggregators must not pay for loading the store.
-  const { loadOptions, startServer } = await import("@quorate/server");
   // The store has no users, so the directory's mode decides who may reach its socket.
   await mkdir(dataDirectory, { recursive: true, mode: 0o700 });
   const flags = [

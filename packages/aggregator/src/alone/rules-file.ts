@@ -10,8 +10,8 @@ import {
   type RuleFile,
   withAllKinds,
   withAutomaticRules,
-} from "@quorate/operations/rules";
-import { rulesFileAuthor as author } from "@quorate/placement/internal";
+} from "@quorate/operations";
+import { rulesFileAuthor as author } from "@quorate/placement";
 import { type Logger, messageOf, sleep } from "@quorate/platform";
 import { RuleStore, usualMaxRuleBytes } from "@quorate/rule-store";
 import { allRules, formatProblem } from "@quorate/rules";

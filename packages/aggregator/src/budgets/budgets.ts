@@ -10,8 +10,7 @@
  * Budgets come after the aggregation, so totals never depend on them. Only the leader admits
  * series; its followers get the admissions from the log.
  */
-import type { Placement } from "@quorate/placement";
-import type { PoolStatus } from "@quorate/placement/internal";
+import type { Placement, PoolStatus } from "@quorate/placement";
 import type { Clock } from "@quorate/platform";
 import { type CompiledRules, defaultNamespace } from "@quorate/rules";
 import { lookbackMillis } from "../aggregate/counter.ts";

@@ -1,7 +1,6 @@
 import { shardOf } from "@quorate/placement";
 import { lastKeyOf, type Plan } from "@quorate/planner";
-import { type SeriesKey, withoutType } from "@quorate/samples";
-import { hashLabels } from "@quorate/samples/internal";
+import { hashLabels, type SeriesKey, withoutType } from "@quorate/samples";
 import { mix } from "../model/mix.ts";
 import { shardKeyOf, spreadOfLabels } from "../model/ownership.ts";
 import { viewOf } from "../series/interner.ts";

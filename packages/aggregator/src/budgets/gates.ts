@@ -1,8 +1,7 @@
 /**
  * Puts pass-through samples and results before the budgets, and holds back those without a place.
  */
-import type { Plan } from "@quorate/planner";
-import { familyKeyOf } from "@quorate/planner/internal";
+import { familyKeyOf, type Plan } from "@quorate/planner";
 import { prometheusMetric } from "@quorate/rules";
 import {
   decodeLabels,

@@ -1,5 +1,5 @@
-import { routeOf } from "@quorate/rules/internal";
-import { hashLabels } from "@quorate/samples/internal";
+import { routeOf } from "@quorate/rules";
+import { hashLabels } from "@quorate/samples";
 import { mix } from "../model/mix.ts";
 import { contentOf, fieldEnd, isMetricName } from "../series/series-ref.ts";
 import { Census, joinKey, noRoute, sampling, seriesLabel } from "./census.ts";

@@ -1,4 +1,4 @@
-import type { CountPoint, SeriesCounts } from "@quorate/placement/internal";
+import type { CountPoint, SeriesCounts } from "@quorate/placement";
 import type { Timers } from "@quorate/platform";
 import { inTurns } from "../model/in-turns.ts";
 import { type Cell, cellsOf } from "./cells.ts";

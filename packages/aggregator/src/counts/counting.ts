@@ -13,9 +13,14 @@ import { json } from "node:stream/consumers";
 import type { ConnectionOptions } from "node:tls";
 import type { Client } from "@quorate/client";
 import { HttpError, readBody, respondWithJson, type Route, route } from "@quorate/http";
-import { findInstances } from "@quorate/operations/aggregators";
-import { createTicket, shardSetWriter } from "@quorate/placement";
-import { countsPrefix, isSeriesCounts, type SeriesCounts } from "@quorate/placement/internal";
+import { findInstances } from "@quorate/operations";
+import {
+  countsPrefix,
+  createTicket,
+  isSeriesCounts,
+  type SeriesCounts,
+  shardSetWriter,
+} from "@quorate/placement";
 import { type Logger, messageOf, sleep, toFields } from "@quorate/platform";
 import { type SenderCredentials, trustedWriter } from "../input/sender-credentials.ts";
 import { inTurns } from "../model/in-turns.ts";

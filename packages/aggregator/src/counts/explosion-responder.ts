@@ -1,8 +1,7 @@
 import type { CallOptions } from "@quorate/client";
 import { compareUtf8 } from "@quorate/encoding";
-import { alertConflictFinder, layoutWarnings } from "@quorate/operations/rules";
-import { listed } from "@quorate/operations/text";
-import { automaticAuthor, type Explosion, type LayoutStatus } from "@quorate/placement/internal";
+import { alertConflictFinder, layoutWarnings, listed } from "@quorate/operations";
+import { automaticAuthor, type Explosion, type LayoutStatus } from "@quorate/placement";
 import { codeOf, type Logger, messageOf } from "@quorate/platform";
 import type { RuleStore } from "@quorate/rule-store";
 import {

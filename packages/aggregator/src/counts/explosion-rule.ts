@@ -8,7 +8,7 @@
  *   paths with ids, each route gets one instead, and keeps the label.
  */
 import { compareUtf8 } from "@quorate/encoding";
-import { automaticAuthor, type Explosion } from "@quorate/placement/internal";
+import { automaticAuthor, type Explosion } from "@quorate/placement";
 import {
   type AggregateOutput,
   type AggregationDefinition,
@@ -18,12 +18,12 @@ import {
   type LabelMatcher,
   parseFilter,
   parseSelector,
+  patternOfRoutes,
   type RuleChange,
   type RuleSet,
   sameName,
   validateRules,
 } from "@quorate/rules";
-import { patternOfRoutes } from "@quorate/rules/internal";
 import type { Cell } from "./cells.ts";
 import type { Growth } from "./explosion-detector.ts";
 

@@ -1,4 +1,4 @@
-import { typeOfName } from "@quorate/planner/internal";
+import { typeOfName } from "@quorate/planner";
 import type { MetricTypes } from "../aggregate/matching/series-type.ts";
 
 /**

@@ -1,8 +1,7 @@
 import type { IncomingMessage } from "node:http";
 import type { Tracer } from "@opentelemetry/api";
 import { type Call, type Route, route, securityHeaders } from "@quorate/http";
-import type { Clock, Logger } from "@quorate/platform";
-import { inSpan, inTraceOf } from "@quorate/platform/tracing";
+import { type Clock, inSpan, inTraceOf, type Logger } from "@quorate/platform";
 import {
   responseToFailure,
   responseToTaken,

@@ -1,8 +1,14 @@
 import type { Tracer } from "@opentelemetry/api";
 import { type BidiStream, Http2RpcServer, PortServer, StatusCode } from "@quorate/grpc";
-import { type Clock, type Logger, messageOf } from "@quorate/platform";
-import { Certificates, RefusalLog } from "@quorate/platform/tls";
-import { inSpan, inTraceOf } from "@quorate/platform/tracing";
+import {
+  Certificates,
+  type Clock,
+  inSpan,
+  inTraceOf,
+  type Logger,
+  messageOf,
+  RefusalLog,
+} from "@quorate/platform";
 import type { Address, ListenTls } from "@quorate/program";
 import {
   type Input,

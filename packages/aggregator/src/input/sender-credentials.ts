@@ -3,8 +3,7 @@ import { readFileSync } from "node:fs";
 import type { IncomingMessage } from "node:http";
 import type { Client } from "@quorate/client";
 import { type Access, HttpError } from "@quorate/http";
-import { type Clock, codeOf, type Logger, messageOf } from "@quorate/platform";
-import { Reloadable } from "@quorate/platform/internal";
+import { type Clock, codeOf, type Logger, messageOf, Reloadable } from "@quorate/platform";
 import { type Settings, text } from "@quorate/program";
 
 /**

@@ -11,7 +11,7 @@
  * ```
  */
 import type { ServerResponse } from "node:http";
-import { releasedWords } from "@quorate/api/internal";
+import { releasedWords } from "@quorate/api";
 import { FingerprintSet } from "@quorate/encoding";
 import { type Access, type Call, HttpError, type Route, route } from "@quorate/http";
 import { messageOf, type Timers } from "@quorate/platform";

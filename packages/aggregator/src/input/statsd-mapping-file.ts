@@ -1,6 +1,12 @@
 import { readFile } from "node:fs/promises";
-import { decodeText, type Logger, messageOf, sleep, type Timers } from "@quorate/platform";
-import { FailureLog } from "@quorate/platform/internal";
+import {
+  decodeText,
+  FailureLog,
+  type Logger,
+  messageOf,
+  sleep,
+  type Timers,
+} from "@quorate/platform";
 import { parseStatsdMappings, StatsdMappingError, type StatsdMappings } from "@quorate/samples";
 
 const pollMillis = 1_000;

@@ -1,5 +1,5 @@
 import { isOwnedAt, type Instance, type Placement, type Shard, shardOf } from "@quorate/placement";
-import { familyKeyOf } from "@quorate/planner/internal";
+import { familyKeyOf } from "@quorate/planner";
 import { type SeriesKey, withoutType } from "@quorate/samples";
 import { mix } from "./mix.ts";
 

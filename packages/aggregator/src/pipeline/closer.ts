@@ -2,8 +2,7 @@
  * Closes windows on the leader when they are due, and frees the series and the places that have
  * expired.
  */
-import { type Logger, nextTurn, type Runtime, sleep } from "@quorate/platform";
-import { inSpan } from "@quorate/platform/tracing";
+import { inSpan, type Logger, nextTurn, type Runtime, sleep } from "@quorate/platform";
 import type { Tracer } from "@opentelemetry/api";
 import { findCollisions } from "../aggregate/collisions.ts";
 import { findIncomplete } from "../aggregate/completeness.ts";

@@ -1,7 +1,6 @@
 /** Turns rules, placement and flags into an entry of the log, and back. */
 import { isDeepStrictEqual } from "node:util";
-import type { Placement } from "@quorate/placement";
-import { encodePlacement } from "@quorate/placement/internal";
+import { encodePlacement, type Placement } from "@quorate/placement";
 import {
   CompiledRules,
   decodeRuleSet,

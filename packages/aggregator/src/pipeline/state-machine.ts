@@ -9,7 +9,7 @@
  * ```
  */
 import { assertNever } from "@quorate/encoding";
-import { decodePlacement } from "@quorate/placement/internal";
+import { decodePlacement } from "@quorate/placement";
 import type { Plan } from "@quorate/planner";
 import type { Clock } from "@quorate/platform";
 import type { CompiledRules } from "@quorate/rules";

@@ -4,7 +4,7 @@
  * the aggregators get requests, there is a loop. Waiting for a result to come back would be too
  * late, since the first one already doubles a sum.
  */
-import type { LayoutStatus } from "@quorate/placement/internal";
+import type { LayoutStatus } from "@quorate/placement";
 import {
   type Clock,
   type Logger,

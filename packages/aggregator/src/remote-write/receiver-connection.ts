@@ -3,9 +3,14 @@ import type * as http from "node:http";
 import { isIP } from "node:net";
 import { unescape } from "node:querystring";
 import type { ConnectionOptions } from "node:tls";
-import { agentFor, readText, send } from "@quorate/http/client";
-import { type Clock, decodeSecret, type Timers } from "@quorate/platform";
-import { checkServerIdentity, trustOptions } from "@quorate/platform/tls";
+import { agentFor, readText, send } from "@quorate/http";
+import {
+  checkServerIdentity,
+  type Clock,
+  decodeSecret,
+  type Timers,
+  trustOptions,
+} from "@quorate/platform";
 import { type Receiver, tenantHeader, withoutSecrets } from "./receiver.ts";
 
 export interface ReceiverResponse {

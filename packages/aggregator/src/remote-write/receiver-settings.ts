@@ -1,5 +1,5 @@
 /** Reads the receivers from flags and from the configuration file. */
-import { reachSettings, type ReachValues, toReachAndRest } from "@quorate/http/client";
+import { reachSettings, type ReachValues, toReachAndRest } from "@quorate/http";
 import { messageOf, redactUrl } from "@quorate/platform";
 import {
   byFlag,

@@ -1,5 +1,5 @@
 import { unescape } from "node:querystring";
-import { proxyFor, type Reach, reachProblem } from "@quorate/http/client";
+import { proxyFor, type Reach, reachProblem } from "@quorate/http";
 import { redactUrl } from "@quorate/platform";
 import { convertedPolicy, type Destination } from "../model/destination.ts";
 

@@ -4,7 +4,7 @@
  * exceptions: Mimir's 429, where only the error id distinguishes a series limit from a rate limit,
  * and a 500 whose text blames the data. Every other 5xx is retried without end.
  */
-import { retryAfterMillis } from "@quorate/http/client";
+import { retryAfterMillis } from "@quorate/http";
 import { redactUrl } from "@quorate/platform";
 import type { ReceiverResponse } from "./receiver-connection.ts";
 

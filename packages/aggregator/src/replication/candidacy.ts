@@ -1,5 +1,5 @@
 import { type Client, EtcdError } from "@quorate/client";
-import { encodeCandidate, leaderPart } from "@quorate/placement/internal";
+import { encodeCandidate, leaderPart } from "@quorate/placement";
 import { LinkedSignal, type Logger, messageOf, redactUrl, sleep } from "@quorate/platform";
 import { openSession } from "@quorate/recipes";
 import { retryMillis, tickMillis } from "../model/times.ts";

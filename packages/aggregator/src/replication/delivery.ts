@@ -14,8 +14,7 @@
  */
 import { type Client, EtcdError } from "@quorate/client";
 import { shardSetPrefix } from "@quorate/placement";
-import { FileSystemError, nextTurn, redactUrl, sleep } from "@quorate/platform";
-import { inSpan } from "@quorate/platform/tracing";
+import { FileSystemError, inSpan, nextTurn, redactUrl, sleep } from "@quorate/platform";
 import { totalKeyOf } from "../aggregate/companions.ts";
 import {
   type Flush,

@@ -3,7 +3,7 @@
  * timestamp lets an alerting system judge by its own clock, and reveals samples that have not even
  * arrived. Overdue samples in the queue reveal a single failing tenant.
  */
-import type { FreshnessStatus } from "@quorate/placement/internal";
+import type { FreshnessStatus } from "@quorate/placement";
 import type { Clock } from "@quorate/platform";
 import { passThroughWindow, progressId } from "../model/flush.ts";
 import type { Log } from "../pipeline/log.ts";

@@ -12,8 +12,7 @@
  * successor from the set.
  */
 import { type Client, compare, type KeyValue, Mirror, op, type Txn } from "@quorate/client";
-import { sentPart, shardSetPrefix } from "@quorate/placement";
-import { inSyncPart, leaderPart } from "@quorate/placement/internal";
+import { inSyncPart, leaderPart, sentPart, shardSetPrefix } from "@quorate/placement";
 import { parseFields } from "@quorate/platform";
 import type { KeptFields } from "../storage/kept-fields.ts";
 

@@ -2,7 +2,7 @@
  * All that a replica does while it leads: it orders requests, closes windows, replicates, and
  * sends.
  */
-import { releasedWords } from "@quorate/api/internal";
+import { releasedWords } from "@quorate/api";
 import { type Client, EtcdError } from "@quorate/client";
 import { type Logger, sleep, within } from "@quorate/platform";
 import { passThroughWindow, progressId } from "../model/flush.ts";

@@ -1,5 +1,4 @@
-import { type Client, EtcdError } from "@quorate/client";
-import { RefusalAnnouncer } from "@quorate/client/internal";
+import { type Client, EtcdError, RefusalAnnouncer } from "@quorate/client";
 import { sleep } from "@quorate/platform";
 
 /** How long the key outlives an instance that has crashed or is cut off from the store. */

@@ -1,6 +1,11 @@
 import type { Client, WatchAge } from "@quorate/client";
-import { type Placement, PlacementStore, type StoredPlacement } from "@quorate/placement";
-import { decodePlacement, otherWorkersProblem } from "@quorate/placement/internal";
+import {
+  decodePlacement,
+  otherWorkersProblem,
+  type Placement,
+  PlacementStore,
+  type StoredPlacement,
+} from "@quorate/placement";
 import { type Clock, deferred, type Logger, messageOf, onAbort, sleep } from "@quorate/platform";
 import type { Matcher } from "@quorate/rule-store";
 import type { CompiledRules } from "@quorate/rules";

@@ -3,7 +3,7 @@
  * are in sync have it. The router prefers the leader, which saves a hop, and goes through a
  * follower if it must.
  */
-import type { RouteStatus } from "@quorate/placement/internal";
+import type { RouteStatus } from "@quorate/placement";
 import { type Logger, messageOf, redactUrl } from "@quorate/platform";
 import type { InputCounts } from "@quorate/samples";
 import { NotReadyError } from "../model/not-ready-error.ts";

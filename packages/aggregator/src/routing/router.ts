@@ -8,8 +8,7 @@
  * ```
  */
 import { type Client, type KeyValue, Mirror } from "@quorate/client";
-import type { Placement } from "@quorate/placement";
-import { presencePrefix, type RouteStatus } from "@quorate/placement/internal";
+import { type Placement, presencePrefix, type RouteStatus } from "@quorate/placement";
 import { type Logger, messageOf, parseFields, sleep, within } from "@quorate/platform";
 import type { Matcher } from "@quorate/rule-store";
 import type { InputCounts, SeriesBatch } from "@quorate/samples";

@@ -8,8 +8,7 @@
  * shape                                                     latency{the label at position 1}
  * ```
  */
-import { shardOf } from "@quorate/placement";
-import { ShardHasher } from "@quorate/placement/internal";
+import { ShardHasher, shardOf } from "@quorate/placement";
 import { type Plan, planFor, type PlanOptions, resultKeysOf, lastKeyOf } from "@quorate/planner";
 import { type CompiledRules, prometheusMetric, type Tag } from "@quorate/rules";
 import { decodeLabels, encodeLabels, type SeriesKey } from "@quorate/samples";

@@ -11,7 +11,7 @@
  * label costs 12 bytes a series. Checkpoints hold only which rows stand by, so the order of a ring
  * differs between replicas.
  */
-import { usualReplicaLabels } from "@quorate/rules/internal";
+import { usualReplicaLabels } from "@quorate/rules";
 import { absent, hashOf, type Interner, viewOf, withRoom } from "./interner.ts";
 import { contentOf, fieldEnd, labelTag, type SeriesRef } from "./series-ref.ts";
 

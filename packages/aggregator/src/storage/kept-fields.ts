@@ -1,5 +1,10 @@
-import { type FileSystem, FileSystemError, parseFields } from "@quorate/platform";
-import { readText, replaceFile } from "@quorate/platform/internal";
+import {
+  type FileSystem,
+  FileSystemError,
+  parseFields,
+  readText,
+  replaceFile,
+} from "@quorate/platform";
 
 /**
  * A small JSON file in the data directory, with something that a restart needs while the store is

@@ -9,8 +9,7 @@
  */
 import type http from "node:http";
 import type { ConnectionOptions } from "node:tls";
-import { HttpError } from "@quorate/http";
-import { isUnverified, send } from "@quorate/http/client";
+import { HttpError, isUnverified, send } from "@quorate/http";
 import { messageOf } from "@quorate/platform";
 import type { Flush } from "../model/flush.ts";
 import type { TransferredState } from "./saved-state.ts";

@@ -1,7 +1,7 @@
 import cluster, { type Worker } from "node:cluster";
 import { once } from "node:events";
 import { deferred, type Logger } from "@quorate/platform";
-import type { Service } from "@quorate/program/service";
+import type { Service } from "@quorate/program";
 import { type Message, workerVariable } from "./messages.ts";
 
 /** The pause before a worker that has died is started again. */

@@ -1,9 +1,14 @@
 import assert from "node:assert/strict";
 import { after, beforeEach, test } from "node:test";
-import { typeOfName } from "@quorate/planner/internal";
+import { typeOfName } from "@quorate/planner";
 import { connect } from "@quorate/client";
-import { forgetReaders, saveReaders } from "@quorate/operations/readers";
-import { applyFile, parseNamespaceRules, withAutomaticRules } from "@quorate/operations/rules";
+import {
+  applyFile,
+  forgetReaders,
+  parseNamespaceRules,
+  saveReaders,
+  withAutomaticRules,
+} from "@quorate/operations";
 import { noopLogger } from "@quorate/platform";
 import { RuleStore } from "@quorate/rule-store";
 import { definitionsOf, formatRules } from "@quorate/rules";

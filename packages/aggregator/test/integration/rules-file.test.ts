@@ -4,9 +4,14 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { connect } from "@quorate/client";
-import { saveReaders, setReaderAside } from "@quorate/operations/readers";
-import { applyFile, parseNamespaceRules, ruleText } from "@quorate/operations/rules";
-import { automaticAuthor } from "@quorate/placement/internal";
+import {
+  applyFile,
+  parseNamespaceRules,
+  ruleText,
+  saveReaders,
+  setReaderAside,
+} from "@quorate/operations";
+import { automaticAuthor } from "@quorate/placement";
 import { JsonLogger, type LogField, NodeClock } from "@quorate/platform";
 import { RuleStore } from "@quorate/rule-store";
 import { allRules, definitionsOf, parseRules } from "@quorate/rules";

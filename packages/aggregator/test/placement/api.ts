@@ -1,7 +1,7 @@
 import { IncomingMessage, ServerResponse } from "node:http";
 import { Socket } from "node:net";
 
-import { placementApi, PlacementStore } from "@quorate/aggregator/placement";
+import { placementApi, PlacementStore } from "@quorate/aggregator";
 
 import { SimulatedStore } from "../../../rule-store/test/simulated-store.ts";
 

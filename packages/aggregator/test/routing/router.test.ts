@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { PassThrough } from "node:stream";
 import { test } from "node:test";
-import { workerPlacement } from "@quorate/placement/internal";
+import { workerPlacement } from "@quorate/placement";
 import { noopLogger as logger } from "@quorate/platform";
 import { Matcher } from "@quorate/rule-store";
 import type { RoutedPart } from "../../src/model/routed-part.ts";

@@ -1,6 +1,6 @@
 // Generated from packages/api/proto by `npm run generate -w @quorate/api`. Do not edit.
 import { bytesSize, int32Size, stringSize, Writer } from "../writer.ts";
-import { emptyBytes, Reader } from "@quorate/encoding/internal";
+import { emptyBytes, Reader } from "@quorate/encoding";
 
 const noLengths: number[] = [];
 

@@ -38,7 +38,7 @@ import {
   type UserAddOptions,
   type UserAddOptionsInit,
 } from "./authpb.ts";
-import { emptyBytes, Reader } from "@quorate/encoding/internal";
+import { emptyBytes, Reader } from "@quorate/encoding";
 
 const noLengths: number[] = [];
 

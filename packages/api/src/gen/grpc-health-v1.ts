@@ -1,5 +1,5 @@
 // Generated from packages/api/proto by `npm run generate -w @quorate/api`. Do not edit.
-import { Reader } from "@quorate/encoding/internal";
+import { Reader } from "@quorate/encoding";
 import { bytesSize, int32Size, stringSize, Writer } from "../writer.ts";
 
 const noLengths: number[] = [];

@@ -8,7 +8,7 @@ import {
   type ResponseHeader,
   type ResponseHeaderInit,
 } from "./etcdserverpb.ts";
-import { emptyBytes, Reader } from "@quorate/encoding/internal";
+import { emptyBytes, Reader } from "@quorate/encoding";
 
 const noLengths: number[] = [];
 

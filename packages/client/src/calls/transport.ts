@@ -1,9 +1,16 @@
 import type { Span } from "@opentelemetry/api";
 import { services } from "@quorate/api";
-import { endSpan, injectSpan, startCallSpan } from "@quorate/platform/tracing";
+import {
+  deferred,
+  endSpan,
+  injectSpan,
+  LinkedSignal,
+  onAbort,
+  startCallSpan,
+  within,
+} from "@quorate/platform";
 import { parseEndpoint } from "../endpoints/endpoint-address.ts";
 import { setMaxListeners } from "node:events";
-import { onAbort, deferred, LinkedSignal, within } from "@quorate/platform";
 
 import {
   CallError,

@@ -4,8 +4,7 @@ import { isIP, type Socket } from "node:net";
 import { createSecureContext } from "node:tls";
 import * as grpc from "@grpc/grpc-js";
 import { services } from "@quorate/api";
-import { type Clock, onAbort } from "@quorate/platform";
-import { checkServerIdentity, trustOptions } from "@quorate/platform/tls";
+import { checkServerIdentity, type Clock, onAbort, trustOptions } from "@quorate/platform";
 
 import {
   CallError,

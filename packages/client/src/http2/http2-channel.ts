@@ -6,8 +6,7 @@
  */
 import { isIP, connect as connectTcp, type Socket } from "node:net";
 import { connect as connectTls, createSecureContext, type SecureContext } from "node:tls";
-import { deferred, within } from "@quorate/platform";
-import { checkServerIdentity, trustOptions } from "@quorate/platform/tls";
+import { checkServerIdentity, deferred, trustOptions, within } from "@quorate/platform";
 
 import {
   CallError,

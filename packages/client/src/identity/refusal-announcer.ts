@@ -1,4 +1,4 @@
-import { formatRefusedProgram, type RefusedProgram } from "@quorate/api/internal";
+import { formatRefusedProgram, type RefusedProgram } from "@quorate/api";
 import type { Client } from "../client.ts";
 import { EtcdError } from "../errors.ts";
 

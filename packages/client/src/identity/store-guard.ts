@@ -1,8 +1,14 @@
 import { dirname } from "node:path";
-import { services } from "@quorate/api";
-import type { RefusedProgram } from "@quorate/api/internal";
-import { codeOf, type FileSystem, messageOf, parseFields, sleep } from "@quorate/platform";
-import { readText, replaceFile } from "@quorate/platform/internal";
+import { type RefusedProgram, services } from "@quorate/api";
+import {
+  codeOf,
+  type FileSystem,
+  messageOf,
+  parseFields,
+  readText,
+  replaceFile,
+  sleep,
+} from "@quorate/platform";
 
 import { toError } from "../calls/classify-error.ts";
 import type { Client } from "../client.ts";

@@ -1,6 +1,5 @@
 /** Reads what a store reports about its history, and lets an operator accept that history. */
-import { type HistoryResponse, services } from "@quorate/api";
-import { type AcceptedStore, acceptedStoreKey } from "@quorate/api/internal";
+import { type AcceptedStore, acceptedStoreKey, type HistoryResponse, services } from "@quorate/api";
 import type { Client } from "../client.ts";
 import { ifStated } from "./probe.ts";
 

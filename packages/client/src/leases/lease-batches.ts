@@ -1,5 +1,4 @@
-import { services } from "@quorate/api";
-import { maxGrantedLeases } from "@quorate/api/internal";
+import { maxGrantedLeases, services } from "@quorate/api";
 import type { Client } from "../client.ts";
 import { ifStated } from "../identity/probe.ts";
 

@@ -15,8 +15,7 @@
  *
  * The less time a lease has left, the shorter are all waits and pauses.
  */
-import type { Timer } from "@quorate/platform";
-import { inBackground } from "@quorate/platform/tracing";
+import { inBackground, type Timer } from "@quorate/platform";
 import { services } from "@quorate/api";
 
 import type { CallError } from "../endpoints/channel.ts";

@@ -1,5 +1,4 @@
-import { LinkedSignal, messageOf, sleep } from "@quorate/platform";
-import { inBackground } from "@quorate/platform/tracing";
+import { inBackground, LinkedSignal, messageOf, sleep } from "@quorate/platform";
 
 import { EtcdError } from "../errors.ts";
 import type { CallOptions } from "../options.ts";

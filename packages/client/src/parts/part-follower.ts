@@ -13,11 +13,10 @@ import {
   decodeKeyValue,
   type FollowRequestInit,
   type FollowResponse,
+  maxProbeLeases,
   type PartChange,
 } from "@quorate/api";
-import { maxProbeLeases } from "@quorate/api/internal";
-import { LinkedSignal, onAbort, type Timer } from "@quorate/platform";
-import { inBackground } from "@quorate/platform/tracing";
+import { inBackground, LinkedSignal, onAbort, type Timer } from "@quorate/platform";
 import { concatBytes, toBytes } from "../bytes.ts";
 import type { Client } from "../client.ts";
 import { KeyValue } from "../calls/key-value.ts";

@@ -13,8 +13,7 @@
  * compares an outline of its rows with the store.
  */
 import { isUtf8 } from "node:buffer";
-import { Backoff, LinkedSignal, messageOf, onAbort, sleep } from "@quorate/platform";
-import { inBackground } from "@quorate/platform/tracing";
+import { Backoff, inBackground, LinkedSignal, messageOf, onAbort, sleep } from "@quorate/platform";
 
 import type { Client } from "../client.ts";
 import { EtcdError, InvalidArgumentError } from "../errors.ts";

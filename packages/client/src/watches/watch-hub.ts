@@ -18,13 +18,12 @@
  */
 import {
   services,
+  standsFor,
   watchCancelReasons,
   type WatchCreateRequestInit,
   type WatchResponse,
 } from "@quorate/api";
-import { standsFor } from "@quorate/api/internal";
-import { LinkedSignal, type Timer } from "@quorate/platform";
-import { inBackground } from "@quorate/platform/tracing";
+import { inBackground, LinkedSignal, type Timer } from "@quorate/platform";
 
 import { CallError } from "../endpoints/channel.ts";
 import {

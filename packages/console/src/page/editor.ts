@@ -103,7 +103,7 @@ const typingOver = EditorView.domEventHandlers({
  */
 function selectedIn(view: EditorView): { readonly from: number; readonly to: number } {
   const { main } = view.state.selection;
-  const root: Node & { getSelection?: () => Selection | null } = view.root;
+  const root: DocumentOrShadowRoot & { getSelection?: () => Selection | null } = view.root;
   const { anchorNode, anchorOffset, focusNode, focusOffset } = root.getSelection?.() ?? {};
   if (!main.empty || !anchorNode || !focusNode) return main;
   const ends = [view.posAtDOM(anchorNode, anchorOffset), view.posAtDOM(focusNode, focusOffset)];

@@ -1,5 +1,5 @@
 /** The charts of the page "Overview". */
-import type { SeriesCounts } from "@quorate/placement/internal";
+import type { SeriesCounts } from "@quorate/placement";
 import type { VNode } from "preact";
 import type { LastHourView, LoadFigure } from "../api.ts";
 import { type Line, LineChart } from "./line-chart.tsx";

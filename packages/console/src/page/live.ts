@@ -54,7 +54,7 @@ export function useLive<Data>(
   useEffect(() => {
     let isOver = false;
     let asking = new AbortController();
-    let timer = 0;
+    let timer: ReturnType<typeof setTimeout> | undefined;
     const ask = async (): Promise<void> => {
       const beganMillis = Date.now();
       asking = new AbortController();

@@ -1,5 +1,5 @@
 /** The page "Overview": what needs attention now, and the last hour. */
-import type { SeriesCounts } from "@quorate/placement/internal";
+import type { SeriesCounts } from "@quorate/placement";
 import type { VNode } from "preact";
 import type {
   CatalogPage,

@@ -2,7 +2,7 @@
  * The page "Savings": what the rules save of the series that arrive, and which rules would save
  * more.
  */
-import type { SeriesCounts } from "@quorate/placement/internal";
+import type { SeriesCounts } from "@quorate/placement";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import type { Costs, NamespaceSummary, Price, ReadersView } from "../api.ts";

@@ -1,4 +1,4 @@
-import type { Explosion, SeriesCounts } from "@quorate/placement/internal";
+import type { Explosion, SeriesCounts } from "@quorate/placement";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import type { Proposal } from "./advice-review.tsx";

@@ -2,11 +2,14 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { ConnectionOptions } from "node:tls";
 import { type Client, op } from "@quorate/client";
 import { HttpError } from "@quorate/http";
-import { findInstances, findRouters } from "@quorate/operations/aggregators";
-import { OperationError } from "@quorate/operations/io";
-import { openArrivals, type TextSource } from "@quorate/operations/series";
-import { createTicket, shardSetPrefix } from "@quorate/placement";
-import { workerShardSets, workersOf } from "@quorate/placement/internal";
+import {
+  findInstances,
+  findRouters,
+  openArrivals,
+  OperationError,
+  type TextSource,
+} from "@quorate/operations";
+import { createTicket, shardSetPrefix, workerShardSets, workersOf } from "@quorate/placement";
 import { codeOf, messageOf, redactUrl } from "@quorate/platform";
 import type { Costs } from "../api.ts";
 import { ArrivalList } from "./arrival-list.ts";

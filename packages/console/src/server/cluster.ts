@@ -1,7 +1,7 @@
 /** The API for the members of the cluster, and for the doctor. */
+import { diagnose, readMemberFacts, toleranceOfMembers } from "@quorate/operations";
 import type { ConnectionOptions } from "node:tls";
 import type { Route } from "@quorate/http";
-import { readMemberFacts, toleranceOfMembers } from "@quorate/operations/members";
 import type { ClusterIdentity, ClusterView, Diagnosis, MemberView } from "../api.ts";
 import type { Endpoints } from "./endpoint.ts";
 import { LateMetrics, type Observed } from "./late-metrics.ts";
@@ -54,8 +54,6 @@ export function clusterRoutes(
       return { id: header?.clusterId.toString(16) ?? "", memberNames };
     }),
     get("/doctor", async ({ client }): Promise<Diagnosis> => {
-      // The doctor loads on first use, since its imports would delay the first page.
-      const { diagnose } = await import("@quorate/operations/doctor");
       const options = { tls: await tls(), timeoutMillis: patientMillis };
       const beganMillis = now();
       let lateCount = 0;

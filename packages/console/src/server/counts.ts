@@ -1,7 +1,6 @@
 import type { ConnectionOptions } from "node:tls";
 import { HttpError, type Route } from "@quorate/http";
-import { readSeriesCounts } from "@quorate/operations/aggregators";
-import { OperationError } from "@quorate/operations/io";
+import { OperationError, readSeriesCounts } from "@quorate/operations";
 import { codeOf } from "@quorate/platform";
 import type { Endpoints } from "./endpoint.ts";
 

@@ -1,8 +1,13 @@
 /** The health of instances and checks, as the pages "Services" and "Nodes" show it. */
-import { outputOf } from "@quorate/operations/services";
+import { outputOf } from "@quorate/operations";
 import { redactUrls } from "@quorate/platform";
-import { agentCheckId, type Check, type Instance, isInMaintenance } from "@quorate/registry";
-import { concealedOf } from "@quorate/registry/internal";
+import {
+  agentCheckId,
+  type Check,
+  concealedOf,
+  type Instance,
+  isInMaintenance,
+} from "@quorate/registry";
 import type { CheckView, Health, HealthCounts } from "../api.ts";
 
 const worstFirst: readonly Health[] = ["critical", "warning", "maintenance", "passing"];

@@ -4,8 +4,7 @@
  */
 import { isUtf8 } from "node:buffer";
 import { type Client, op, toText } from "@quorate/client";
-import { codeOf, parseFields } from "@quorate/platform";
-import { keyText } from "@quorate/platform/internal";
+import { codeOf, keyText, parseFields } from "@quorate/platform";
 
 const inspectedKeys = 8;
 

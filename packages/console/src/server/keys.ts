@@ -1,9 +1,8 @@
 /** The API of the page "Keys". A folder is a key prefix that ends with a slash. */
 import { type Client, compare, type KeyValue, op } from "@quorate/client";
-import { decodeEntry, defaultKvRoot } from "@quorate/consul-api/locks";
+import { decodeEntry, defaultKvRoot } from "@quorate/consul-api";
 import { HttpError, type Route } from "@quorate/http";
-import { codeOf } from "@quorate/platform";
-import { keyBytes, keyText } from "@quorate/platform/internal";
+import { codeOf, keyBytes, keyText } from "@quorate/platform";
 import { z } from "zod";
 import type { KeyEntry, KeyHistory, KeyList, KeyVersion } from "../api.ts";
 import { type Endpoints, type Query, searchOf, wholeNumber } from "./endpoint.ts";

@@ -3,7 +3,7 @@
  */
 import type { ConnectionOptions } from "node:tls";
 import type { Route } from "@quorate/http";
-import { failureReason, type RequestOptions, requestPath } from "@quorate/operations/io";
+import { failureReason, type RequestOptions, requestPath } from "@quorate/operations";
 import { z } from "zod";
 import type { LastHourView, LoadFigure } from "../api.ts";
 import type { Endpoints } from "./endpoint.ts";

@@ -3,8 +3,12 @@
  * member's metrics. If they are late, a second request goes on in the background with a long time
  * limit, and later responses show its outcome.
  */
-import type { RequestOptions } from "@quorate/operations/io";
-import { type MemberFacts, type MemberMetrics, readMetrics } from "@quorate/operations/members";
+import {
+  type MemberFacts,
+  type MemberMetrics,
+  readMetrics,
+  type RequestOptions,
+} from "@quorate/operations";
 
 /** A member, perhaps with the metrics of an earlier request. */
 export interface Observed extends MemberFacts {

@@ -5,11 +5,10 @@
  */
 import { isUtf8 } from "node:buffer";
 import { type Client, compare, type KeyValue, op, toText } from "@quorate/client";
-import { defaultKvRoot, type Lock, readLocks } from "@quorate/consul-api/locks";
+import { defaultKvRoot, type Lock, readLocks } from "@quorate/consul-api";
 import type { Route } from "@quorate/http";
-import { codeOf } from "@quorate/platform";
-import { keyText } from "@quorate/platform/internal";
-import { defaultHistoryRoot } from "@quorate/registry/internal";
+import { codeOf, keyText } from "@quorate/platform";
+import { defaultHistoryRoot } from "@quorate/registry";
 import type { LeaseView, Page, Queue, QueueEntry } from "../api.ts";
 import { type Endpoints, pageOf, type Query, searchOf } from "./endpoint.ts";
 import { askedMillisIn, nameIn, ownerOf } from "./holders.ts";

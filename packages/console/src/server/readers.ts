@@ -1,25 +1,26 @@
 /** The routes for stored readers, their conflicts with the rules, and the price of series. */
-import { HttpError, type Route } from "@quorate/http";
 import {
   addUploads,
+  changedRules,
+  checkReaders,
+  cutOverEffectsOnAlerts,
+  describeLoss,
   forgetReaders,
   forgetUpload,
   foundOf,
   loadReaders,
   numberedName,
+  parseExpressions,
+  planMend,
+  readerNames,
   type ReaderSource,
+  readStoredRules,
   reinstateReader,
   setReaderAside,
   type StoredReaders,
-} from "@quorate/operations/readers";
-import {
-  changedRules,
-  cutOverEffectsOnAlerts,
-  describeLoss,
-  readerNames,
-  readStoredRules,
   type StoredRules,
-} from "@quorate/operations/rules";
+} from "@quorate/operations";
+import { HttpError, type Route } from "@quorate/http";
 import { RuleStore } from "@quorate/rule-store";
 import { z } from "zod";
 import type { Price, ReadersView } from "../api.ts";
@@ -40,9 +41,6 @@ const forget = z.object({ name: z.string(), kind: z.string().optional() });
 /** Without a reason, the reader counts again. */
 const setAside = z.object({ name: z.string().min(1), reason: z.string().trim().min(1).nullable() });
 const mend = z.object({ namespace: z.string(), version: z.int(), rule: z.string() });
-
-/** The PromQL parser would delay the first page, so it loads on first use. */
-const loadAdvice = () => import("@quorate/operations/advice");
 
 /** The routes of the page "Savings" that need no series. */
 export function readerRoutes({ get, post }: Endpoints, now: () => number): readonly Route[] {
@@ -77,7 +75,7 @@ export function readerRoutes({ get, post }: Endpoints, now: () => number): reado
         names.add(free);
         return { name: free, text };
       });
-      const found = await (await loadAdvice()).parseExpressions(files);
+      const found = await parseExpressions(files);
       const notes = [...found.problems.slice(0, 20), ...found.warnings];
       if (found.expressions.every(({ isFragment }) => isFragment))
         throw new HttpError(400, ["Nothing was stored.", ...notes].join("\n"));
@@ -98,7 +96,6 @@ export function readerRoutes({ get, post }: Endpoints, now: () => number): reado
       await setReaderAside(visitor.client, { name, reason, author, atMillis: now() });
     }),
     post("/rules/mend", mend, async (visitor, { namespace, version, rule }) => {
-      const { planMend } = await loadAdvice();
       const store = new RuleStore(visitor.client);
       const plan = await planMend(store, namespace, { names: [rule], ifVersion: version });
       const changes = changedRules(plan.differences);
@@ -138,7 +135,6 @@ type Found = Pick<ReadersView, "conflicts" | "unchecked">;
 
 async function compare(stored: StoredRules, readers: StoredReaders): Promise<Found> {
   if (readers.sources.length === 0) return { conflicts: [], unchecked: [] };
-  const { checkReaders } = await loadAdvice();
   const { conflicts, unchecked } = checkReaders(stored, foundOf(readers).expressions, {
     timing: readers.timing,
   });

@@ -1,7 +1,7 @@
 /** The console's server: the files of the page, and the API below `/console/api`. */
 import type { IncomingMessage } from "node:http";
 import type { ConnectionOptions } from "node:tls";
-import { fileURLToPath } from "node:url";
+import { builtFile, codeOf, messageOf, noopLogger } from "@quorate/platform";
 import { type Client, EtcdError, ServerError, TransportError } from "@quorate/client";
 import {
   anyone,
@@ -16,9 +16,7 @@ import {
   type RouteTable,
   siteRoutes,
 } from "@quorate/http";
-import { statusOfRuleError } from "@quorate/operations/api";
-import { failureReason } from "@quorate/operations/io";
-import { codeOf, messageOf, noopLogger } from "@quorate/platform";
+import { failureReason, statusOfRuleError } from "@quorate/operations";
 import { CatalogError } from "@quorate/registry";
 import { z } from "zod";
 import { backupRoute } from "./backup.ts";
@@ -50,8 +48,6 @@ export interface ConsoleOptions {
   readonly client: Client;
   /** Creates a client that replaces `client` for one request. */
   readonly connectFor?: (request: IncomingMessage) => Client;
-  /** The file URL of the folder with the built page. */
-  readonly siteFolder: string;
   readonly guard: GuardOptions;
   /**
    * Reads the CAs and the console's client certificate, for the members' metrics and the doctor.
@@ -69,8 +65,8 @@ const credentials = z.object({ user: z.string(), password: z.string() });
 
 /** Creates the console's routes. They serve the page and its API. */
 export async function createConsole(options: ConsoleOptions): Promise<WebConsole> {
-  const { client: own, siteFolder, guard, connectFor, now } = options;
-  const site = await siteRoutes(fileURLToPath(siteFolder));
+  const { client: own, guard, connectFor, now } = options;
+  const site = await siteRoutes(builtFile("console"));
   const closed = new AbortController();
   const catalogs = new Catalogs(own);
   const access = visitors(own, connectFor);

@@ -1,49 +1,53 @@
 /** The routes of the page "Rules". The editor holds a whole namespace, so every change prunes. */
-import { hash } from "node:crypto";
-import type { ConnectionOptions } from "node:tls";
-import { HttpError, type Route } from "@quorate/http";
-import type {
-  AggregatorSettings,
-  DryRunRequest,
-  DryRunResult,
-  FoundExpressions,
-  SeriesExplanation,
-} from "@quorate/operations/advice";
 import {
-  findInstances,
-  flattenReport,
-  readInstanceStatus,
-  readOverview,
-  readRouters,
-  summarizeRouter,
-} from "@quorate/operations/aggregators";
-import {
-  foundOf,
-  loadReaders,
-  type ReaderTiming,
-  saveReaderTiming,
-} from "@quorate/operations/readers";
-import {
+  aggregatorSettings,
+  type AggregatorSettings,
   applyFile,
   changedRules,
   type ChangeRequest,
   checkNamespaceRules,
+  compileFiles,
   cutOverEffects,
+  describeMetric,
   diffVersions,
+  dryRun,
+  type DryRunRequest,
+  type DryRunResult,
+  explainSeries,
+  findInstances,
   findNamespace,
+  findReaders,
+  flattenReport,
+  type FoundExpressions,
+  foundOf,
   lastCutover,
   listNamespaces,
+  loadReaders,
+  parseExpressions,
   parseNamespaceRules,
   planRollback,
+  type ReaderTiming,
+  readInstanceStatus,
+  readOverview,
+  readRouters,
   readStoredRules,
   rollBack,
   type RuleFile,
   ruleHistory,
   ruleText,
+  saveReaderTiming,
+  type SeriesExplanation,
+  suggest,
+  summarizeRouter,
+  type TextSource,
+  textSource,
   toMillis,
+  topMetrics,
   withAllKinds,
-} from "@quorate/operations/rules";
-import { type TextSource, textSource } from "@quorate/operations/series";
+} from "@quorate/operations";
+import { hash } from "node:crypto";
+import type { ConnectionOptions } from "node:tls";
+import { HttpError, type Route } from "@quorate/http";
 import { codeOf } from "@quorate/platform";
 import { RuleStore } from "@quorate/rule-store";
 import { MetricError, parseMetric } from "@quorate/rules";
@@ -103,9 +107,6 @@ const shownMetrics = 15;
 const shownIds = 20;
 const maxExplainedSeries = 100;
 
-/** The planner and the PromQL parser would delay the first page, so they load on first use. */
-const loadAdvice = () => import("@quorate/operations/advice");
-
 export class RuleRoutes {
   readonly #options: RuleRouteOptions;
   readonly #sampler: ArrivalSampler;
@@ -140,7 +141,6 @@ export class RuleRoutes {
       }),
       post("/rules/suggest", suggested, (visitor, body) => this.#suggest(visitor, body)),
       post("/rules/metric", described, async (visitor, { names, dashboards }) => {
-        const { describeMetric, findReaders } = await loadAdvice();
         const sources = { texts: [await this.#series(visitor)] };
         const found = await expressionsOf(visitor, dashboards);
         const known = await findReaders(found);
@@ -229,7 +229,6 @@ export class RuleRoutes {
     const lines = series.split("\n").filter((line) => !/^\s*(#|$)/.test(line));
     if (lines.length === 0 || lines.length > maxExplainedSeries)
       throw new HttpError(400, `Expected 1 to ${maxExplainedSeries} series, such as up{job="web"}`);
-    const { aggregatorSettings, compileFiles, explainSeries } = await loadAdvice();
     const source = compileFiles([parseNamespaceRules(namespace, text)]);
     const settings = await aggregatorSettings({});
     const atMillis = this.#options.now();
@@ -259,7 +258,6 @@ export class RuleRoutes {
     const namespaces = await listNamespaces(storeOf(visitor));
     const key = JSON.stringify([series.id, namespace, hasMetrics, namespaces]);
     if (this.#cached?.key === key) return { ...state, ...this.#cached.figures };
-    const { topMetrics } = await loadAdvice();
     const top = hasMetrics ? await topMetrics({ texts: [series] }, shownMetrics) : undefined;
     // A dry run of no change counts the series of each stored rule.
     const wanted = namespace === "" ? namespaces : [{ namespace }];
@@ -289,7 +287,6 @@ export class RuleRoutes {
    */
   async #suggest(visitor: Visitor, body: z.infer<typeof suggested>): Promise<AdviceView> {
     const series = await this.#series(visitor);
-    const { findReaders, suggest } = await loadAdvice();
     const found = await expressionsOf(visitor, body.dashboards);
     const known = await findReaders(found);
     const isBlind = known.readers.count === 0;
@@ -370,7 +367,6 @@ export class RuleRoutes {
       "files" | "prune" | "expressions" | "queryOffsetMillis" | "scrapeIntervalMillis"
     >,
   ): Promise<DryRunResult> {
-    const { dryRun } = await loadAdvice();
     const store = storeOf(visitor);
     return await dryRun({
       ...request,
@@ -384,7 +380,6 @@ export class RuleRoutes {
   }
 
   async #settings({ client }: Visitor): Promise<AggregatorSettings> {
-    const { aggregatorSettings } = await loadAdvice();
     const { tls, signal } = this.#options;
     return await aggregatorSettings(
       {},
@@ -404,7 +399,7 @@ async function expressionsOf(
 ): Promise<FoundExpressions | undefined> {
   const stored = await loadReaders(client).catch(ignoreDenial);
   if (files.length === 0 && stored?.sources.length === 0) return undefined;
-  const given = await (await loadAdvice()).parseExpressions(files);
+  const given = await parseExpressions(files);
   if (stored !== undefined) return foundOf(stored, given);
   return { ...given, problems: [...given.problems, "the stored readers, which you may not read"] };
 }

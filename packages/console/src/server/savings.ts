@@ -1,8 +1,7 @@
 /**
  * Turns the result of `suggest` into what the page "Savings" shows, and adds rules to stored ones.
  */
-import type { suggest } from "@quorate/operations/advice";
-import { parseNamespaceRules, ruleText } from "@quorate/operations/rules";
+import { parseNamespaceRules, ruleText, type suggest } from "@quorate/operations";
 import type { StoredRuleSet } from "@quorate/rule-store";
 import { type AggregationDefinition, definitionsOf, formatRules, mergeRules } from "@quorate/rules";
 import type { AdviceView } from "../api.ts";

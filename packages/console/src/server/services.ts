@@ -1,16 +1,17 @@
 /** The API of the page "Services". Lists are sorted with the worst health first. */
 import { HttpError, type Route } from "@quorate/http";
-import { changeMaintenance, changeNode } from "@quorate/operations/services";
+import { changeMaintenance, changeNode } from "@quorate/operations";
 import { within } from "@quorate/platform";
 import {
   type Catalog,
+  defaultHistoryRoot,
   hostPortOf,
   type Instance,
+  isProgram,
   readHistory,
   readService,
   type Service,
 } from "@quorate/registry";
-import { defaultHistoryRoot, isProgram } from "@quorate/registry/internal";
 import { z } from "zod";
 import type {
   CatalogPage,

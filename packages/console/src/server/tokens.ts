@@ -7,14 +7,14 @@ import {
   AclWriter,
   anonymousId,
   builtinPolicies,
+  defaultKvRoot,
   parseWith,
   planNewToken,
   planPolicy,
   planTokenUpdate,
   policyBody,
   tokenBody,
-} from "@quorate/consul-api/internal";
-import { defaultKvRoot } from "@quorate/consul-api/locks";
+} from "@quorate/consul-api";
 import { HttpError, type Route } from "@quorate/http";
 import { z } from "zod";
 import type { TokenChange, TokensPage } from "../api.ts";

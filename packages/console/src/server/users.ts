@@ -2,7 +2,7 @@
 import { PermissionType } from "@quorate/api";
 import { type Client, prefixEnd } from "@quorate/client";
 import { HttpError, type Route } from "@quorate/http";
-import { keyBytes, keyText } from "@quorate/platform/internal";
+import { keyBytes, keyText } from "@quorate/platform";
 import { z } from "zod";
 import type { AccessChange, AccessView } from "../api.ts";
 import type { Endpoints } from "./endpoint.ts";

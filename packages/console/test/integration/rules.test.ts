@@ -5,9 +5,8 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { test, type TestContext } from "node:test";
 import { connect } from "@quorate/client";
-import { siteFolder } from "@quorate/console";
-import { createConsole } from "@quorate/console/internal";
-import { loadReaders } from "@quorate/operations/readers";
+import { createConsole } from "@quorate/console";
+import { loadReaders } from "@quorate/operations";
 import { RuleStore } from "@quorate/rule-store";
 import { allRules, definitionsOf } from "@quorate/rules";
 import { startMemberInProcess } from "../../../../test/support/member-in-process.ts";
@@ -20,7 +19,7 @@ async function start(context: TestContext) {
   const tls = () => Promise.resolve(undefined);
   const pages = cleanups.use(
     await createConsole({
-      ...{ client, siteFolder, guard: { allowedHosts: ["*"], corsOrigins: [] } },
+      ...{ client, guard: { allowedHosts: ["*"], corsOrigins: [] } },
       ...{ tls, anonymousTls: tls, now: Date.now, logError: assert.fail },
     }),
   );

@@ -13,7 +13,7 @@ import { test } from "node:test";
 import * as fc from "fast-check";
 import { connect, op, prefixEnd } from "@quorate/client";
 import type { ClusterView, KeyList, Page, Queue, ServiceNames } from "@quorate/console";
-import { keyBytes, keyText } from "@quorate/platform/internal";
+import { keyBytes, keyText } from "@quorate/platform";
 import { startAgent } from "../../../../test/support/agent-program.ts";
 import { issue, save } from "../../../../test/support/certificates.ts";
 import { ChildProgram } from "../../../../test/support/child-program.ts";

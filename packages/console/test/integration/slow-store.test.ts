@@ -5,13 +5,7 @@ import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { describe, test } from "node:test";
 import { connect, createHttp2Channel } from "@quorate/client";
-import { siteFolder } from "@quorate/console";
-import {
-  type ClusterView,
-  createConsole,
-  type KeyList,
-  memberTimeLimits,
-} from "@quorate/console/internal";
+import { type ClusterView, createConsole, type KeyList, memberTimeLimits } from "@quorate/console";
 import { ClusterProcesses } from "../../../../test/support/cluster-processes.ts";
 import { until } from "../../../../test/support/deadline.ts";
 
@@ -67,7 +61,6 @@ describe("a slow store", { concurrency: 2 }, () => {
     const guard = { allowedHosts: ["*"], corsOrigins: [] };
     const options = {
       client,
-      siteFolder,
       guard,
       tls,
       anonymousTls: tls,

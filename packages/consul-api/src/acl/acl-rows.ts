@@ -13,7 +13,7 @@
  * <root>default-policy          allow or deny, for agents without the flag
  * ```
  */
-import { aclRootOf, defaultAgentPrefix } from "@quorate/api/internal";
+import { aclRootOf, defaultAgentPrefix } from "@quorate/api";
 import type { Client, KeyValue } from "@quorate/client";
 import type { DefaultPolicy } from "./authorizer.ts";
 import { HeldRows, type RowChange } from "./held-rows.ts";

@@ -14,7 +14,7 @@
  */
 import { randomBytes } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
-import { aclKeys } from "@quorate/api/internal";
+import { aclKeys } from "@quorate/api";
 import { type Client, compare, op, type Operation } from "@quorate/client";
 import { HttpError } from "@quorate/http";
 import { codeOf, sleep } from "@quorate/platform";

@@ -2,7 +2,7 @@
  * What a set of rules permits, as in Consul's `acl/policy_authorizer.go`: the rule for the exact
  * name counts, else that of the longest prefix, else the default.
  */
-import { unescape } from "@quorate/registry/internal";
+import { unescape } from "@quorate/registry";
 import type { Action, Caller } from "./caller.ts";
 import { type Level, levels, type Rule } from "./rules.ts";
 import { clip, covers, merge, type Span, spanBelow, spanOf } from "./spans.ts";

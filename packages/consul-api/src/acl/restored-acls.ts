@@ -2,7 +2,7 @@
  * Tokens, policies and roles in a restore: the store's users and roles must follow their rows.
  * Keys are in Latin-1 here, since a restore deals with any bytes.
  */
-import { aclKeys, aclRootOf, kvRootOf } from "@quorate/api/internal";
+import { aclKeys, aclRootOf, kvRootOf } from "@quorate/api";
 import { type Client, op, type Operation } from "@quorate/client";
 import { AclRows } from "./acl-rows.ts";
 import { AclWriter } from "./acl-writer.ts";

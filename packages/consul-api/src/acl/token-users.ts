@@ -10,7 +10,7 @@
  * it.
  */
 import { createHash, createHmac } from "node:crypto";
-import { aclNameOf, grantHashLength } from "@quorate/api/internal";
+import { aclNameOf, grantHashLength } from "@quorate/api";
 import type { AuthOptions, Client } from "@quorate/client";
 import { HttpError } from "@quorate/http";
 import { codeOf } from "@quorate/platform";

@@ -20,10 +20,10 @@ import {
   kvRowKey,
   type KvRowKind,
   parseEntryHeader,
-} from "@quorate/api/internal";
+} from "@quorate/api";
 import type { KeyValue } from "@quorate/client";
 
-export type { Holder } from "@quorate/api/internal";
+export type { Holder } from "@quorate/api";
 
 /** A key's content. */
 export interface Entry extends EntryHeader {

@@ -4,8 +4,6 @@ import { z } from "zod";
 import { decodeEntry, defaultKvRoot } from "./kv-rows.ts";
 import { parseSession, type Session } from "./sessions.ts";
 
-export { decodeEntry, defaultKvRoot };
-
 /** A key that a living session has acquired. */
 export interface Contender {
   readonly session: Pick<Session, "name" | "node"> & { readonly id: string };

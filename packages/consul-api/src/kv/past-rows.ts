@@ -1,5 +1,5 @@
 /** What a restore must know of Consul's keys and sessions: the past of a lock never comes back. */
-import { kvRootOf, kvRowKey } from "@quorate/api/internal";
+import { kvRootOf, kvRowKey } from "@quorate/api";
 import type { Client, KeyValue } from "@quorate/client";
 import { decodeEntry, encodeEntry } from "./kv-rows.ts";
 

@@ -5,8 +5,7 @@
  */
 import { EtcdError } from "@quorate/client";
 import { sleep } from "@quorate/platform";
-import type { Catalog } from "@quorate/registry";
-import { catalogParts, type Deputy } from "@quorate/registry/internal";
+import { type Catalog, catalogParts, type Deputy } from "@quorate/registry";
 import { spanBelow } from "../acl/spans.ts";
 import { type Patience, withPatience } from "../reads/patience.ts";
 import type { KeyRights } from "./key-rights.ts";

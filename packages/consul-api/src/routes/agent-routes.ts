@@ -9,15 +9,17 @@ import {
 } from "@quorate/http";
 import {
   CatalogError,
-  isInMaintenance,
-  worstOf,
+  catalogParts,
   type Check,
   type CheckDefinition,
   type Instance,
+  isInMaintenance,
   type Node,
+  nodeItself,
+  ownerIdOf,
   type Status,
+  worstOf,
 } from "@quorate/registry";
-import { catalogParts, nodeItself, ownerIdOf } from "@quorate/registry/internal";
 import { z } from "zod";
 import { filteredHeader, noteFiltering, requireAccess, requireWrite } from "../acl/caller.ts";
 import { bodyLimits, fields, parseJson, readFields, text } from "../consul-json.ts";

@@ -6,12 +6,14 @@ import { HttpError, respondWithJson, type Route } from "@quorate/http";
 import {
   agentCheckId,
   CatalogError,
+  catalogParts,
+  hasResult,
   type LeasedState,
   type NodeChange,
   type NodeDefinition,
+  nodeItself,
   type ServiceDefinition,
 } from "@quorate/registry";
-import { catalogParts, hasResult, nodeItself } from "@quorate/registry/internal";
 import { z } from "zod";
 import { type Caller, requireAccess, requireWrite } from "../acl/caller.ts";
 import { fields, flag, readFields, text } from "../consul-json.ts";

@@ -1,7 +1,6 @@
 /** `/v1/health` and `/v1/catalog`: the whole catalog. What a caller may not read is left out. */
 import { HttpError, respondWithJson, type Route } from "@quorate/http";
-import { hasTags, serviceTopic, type Instance, type Node } from "@quorate/registry";
-import { zoneOf } from "@quorate/registry/internal";
+import { hasTags, type Instance, type Node, serviceTopic, zoneOf } from "@quorate/registry";
 import { type Caller, finds } from "../acl/caller.ts";
 import { shownTo } from "../acl/shown-instance.ts";
 import { compileFilter } from "../filter.ts";

@@ -1,5 +1,6 @@
 import {
   type Call,
+  decodePath,
   HttpError,
   type Method,
   type PreparedResponse,
@@ -7,10 +8,15 @@ import {
   route,
   type Target,
 } from "@quorate/http";
-import { decodePath } from "@quorate/http/internal";
 import { within } from "@quorate/platform";
-import type { Catalog, CheckDefinition, LocalNode, Topic } from "@quorate/registry";
-import { catalogParts, partOf } from "@quorate/registry/internal";
+import {
+  type Catalog,
+  catalogParts,
+  type CheckDefinition,
+  type LocalNode,
+  partOf,
+  type Topic,
+} from "@quorate/registry";
 import type { KeySpace } from "../kv/key-space.ts";
 import type { SessionSweeper } from "../kv/session-sweeper.ts";
 import type { Queries, Query } from "../queries.ts";

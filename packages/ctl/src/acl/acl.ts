@@ -18,7 +18,7 @@ import {
   policyShape,
   tokenBody,
   tokenShape,
-} from "@quorate/consul-api/internal";
+} from "@quorate/consul-api";
 import { HttpError } from "@quorate/http";
 import { confirm } from "../program/confirm.ts";
 import type { Context } from "../program/context.ts";

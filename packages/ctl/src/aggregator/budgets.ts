@@ -3,8 +3,8 @@ import {
   describeRejections,
   findInstances,
   readOverview,
-} from "@quorate/operations/aggregators";
-import type { PoolStatus } from "@quorate/placement/internal";
+} from "@quorate/operations";
+import type { PoolStatus } from "@quorate/placement";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
 import { formatTable } from "../program/table.ts";

@@ -1,13 +1,13 @@
-import { findRecentInstances } from "@quorate/operations/aggregators";
+import { findRecentInstances } from "@quorate/operations";
 import {
   addInstances,
-  removeInstances,
-  replaceInstances,
   type PlacementChangeOptions,
   type PlacementEdit,
+  removeInstances,
+  replaceInstances,
   type StoredPlacement,
+  upgradePlacement,
 } from "@quorate/placement";
-import { upgradePlacement } from "@quorate/placement/internal";
 import type { Context } from "../program/context.ts";
 import { movesOf, moveTable } from "./moves.ts";
 import { openPlacement, readInstances, type PlacementFlags } from "./placement-access.ts";

@@ -1,5 +1,4 @@
-import { instanceTimeoutMillis } from "@quorate/operations/aggregators";
-import type { RequestOptions } from "@quorate/operations/io";
+import { instanceTimeoutMillis, type RequestOptions } from "@quorate/operations";
 import { CommandLineError, parseHttpUrl } from "@quorate/program";
 import type { Context } from "../program/context.ts";
 import { tlsOf } from "../program/tls.ts";

@@ -1,4 +1,4 @@
-import { formatInstant } from "@quorate/operations/text";
+import { formatInstant } from "@quorate/operations";
 import { groupShards, type Placement } from "@quorate/placement";
 import { formatTable } from "../program/table.ts";
 

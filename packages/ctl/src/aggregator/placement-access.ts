@@ -1,4 +1,5 @@
-import type { NewInstance, PlacementStore } from "@quorate/placement";
+import { PlacementStore } from "@quorate/placement";
+import type { NewInstance } from "@quorate/placement";
 import { CommandLineError } from "@quorate/program";
 import type { Context } from "../program/context.ts";
 
@@ -13,8 +14,7 @@ export async function openPlacement(
   context: Context,
   { prefix, window }: PlacementFlags,
 ): Promise<PlacementStore> {
-  const { PlacementStore: Store } = await import("@quorate/placement");
-  return new Store(await context.client(), {
+  return new PlacementStore(await context.client(), {
     ...(prefix !== undefined && { prefix }),
     ...(window !== undefined && { windowMillis: window }),
   });

@@ -1,6 +1,6 @@
+import { createTicket, shardSetPrefix } from "@quorate/placement";
 import { setTimeout as pause } from "node:timers/promises";
-import { readInstanceStatus } from "@quorate/operations/aggregators";
-import { requestPath } from "@quorate/operations/io";
+import { readInstanceStatus, requestPath } from "@quorate/operations";
 import { parseFields } from "@quorate/platform";
 import { CommandLineError } from "@quorate/program";
 import type { Context } from "../program/context.ts";
@@ -72,7 +72,6 @@ async function authorizationOf(
 ): Promise<string | undefined> {
   const { cacert, cert, endpoints } = context.globals;
   if (cacert !== undefined || cert !== undefined || endpoints.join().includes("https:")) {
-    const { createTicket, shardSetPrefix } = await import("@quorate/placement");
     const store = await openPlacement(context, { prefix });
     return await createTicket(store.client, shardSetPrefix(store.prefix, shardSet));
   }

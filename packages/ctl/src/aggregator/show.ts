@@ -1,6 +1,10 @@
-import { counted } from "@quorate/operations/text";
-import { groupShards, shardsAt, type StoredPlacement } from "@quorate/placement";
-import { splitHistogramsWarning } from "@quorate/placement/internal";
+import { counted } from "@quorate/operations";
+import {
+  groupShards,
+  shardsAt,
+  splitHistogramsWarning,
+  type StoredPlacement,
+} from "@quorate/placement";
 import { CommandLineError } from "@quorate/program";
 import type { Context } from "../program/context.ts";
 import { formatTable } from "../program/table.ts";

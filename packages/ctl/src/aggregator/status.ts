@@ -3,14 +3,14 @@ import {
   findInstances,
   findRouters,
   flattenReport,
+  formatInstant,
   type InstanceReport,
   readOverview,
   readRouterReports,
   type RouterSummary,
   summarizeRouter,
-} from "@quorate/operations/aggregators";
-import { formatInstant } from "@quorate/operations/text";
-import type { ReceiverStatus } from "@quorate/placement/internal";
+} from "@quorate/operations";
+import type { ReceiverStatus } from "@quorate/placement";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
 import { formatTable } from "../program/table.ts";

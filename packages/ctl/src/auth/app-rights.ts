@@ -1,6 +1,6 @@
 /** The role of an application: whether its name is free, and what the store permits its user. */
 import { type Client, prefixEnd, toBytes } from "@quorate/client";
-import { keyText } from "@quorate/platform/internal";
+import { keyText } from "@quorate/platform";
 import type { Grants } from "../init/cluster-file.ts";
 import { listedRole } from "../init/given.ts";
 import { Failure } from "../program/failure.ts";

@@ -2,7 +2,7 @@
 import { readFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { type Client, isServiceName } from "@quorate/client";
-import { shellWord } from "@quorate/operations/text";
+import { shellWord } from "@quorate/operations";
 import { CommandLineError } from "@quorate/program";
 import { defaultRegistryRoot } from "@quorate/recipes";
 import { defaultCatalogRoot } from "@quorate/registry";

@@ -8,8 +8,8 @@ import {
   type ConsoleOptions,
   createConsole,
   memberTimeLimits,
-} from "@quorate/console/internal";
-import { pageGuardOf } from "@quorate/http/internal";
+} from "@quorate/console";
+import { pageGuardOf } from "@quorate/http";
 import type { Context } from "../program/context.ts";
 import { type ListenFlags, serveRoutes } from "../program/serve-routes.ts";
 import { tlsOf } from "../program/tls.ts";
@@ -65,10 +65,7 @@ async function optionsOf({
   now,
   output,
 }: Context): Promise<Omit<ConsoleOptions, "client" | "guard">> {
-  // This import stays outside the bundle, because the module finds the page by its own path.
-  const { siteFolder } = await import("@quorate/console");
   return {
-    siteFolder,
     tls: () => tlsOf(globals),
     anonymousTls: () => tlsOf({ ...globals, cert: undefined, key: undefined }),
     now,

@@ -20,7 +20,7 @@ import {
   roleBody,
   tokenBody,
   userNameOf,
-} from "@quorate/consul-api/internal";
+} from "@quorate/consul-api";
 import { HttpError } from "@quorate/http";
 import { messageOf } from "@quorate/platform";
 import { z } from "zod";

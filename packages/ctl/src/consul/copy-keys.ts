@@ -1,7 +1,7 @@
 /** Copies keys. It holds all their names in memory, but only a few batches of values. */
 import { compare, op } from "@quorate/client";
-import { decodeEntry, encodeEntry, maxValueBytes, parseWith } from "@quorate/consul-api/internal";
-import { counted } from "@quorate/operations/text";
+import { decodeEntry, encodeEntry, maxValueBytes, parseWith } from "@quorate/consul-api";
+import { counted } from "@quorate/operations";
 import { z } from "zod";
 import { Failure } from "../program/failure.ts";
 import type { Counts, Job } from "./job.ts";

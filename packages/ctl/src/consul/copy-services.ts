@@ -1,19 +1,23 @@
 /** Copies the nodes that have no agent, with their services and checks. */
 import { isDeepStrictEqual } from "node:util";
-import { type CheckRegistration, parseCheck, parseService } from "@quorate/consul-api";
-import { locality, parseWith } from "@quorate/consul-api/internal";
+import {
+  type CheckRegistration,
+  locality,
+  parseCheck,
+  parseService,
+  parseWith,
+} from "@quorate/consul-api";
 import { HttpError } from "@quorate/http";
-import { openCatalog } from "@quorate/operations/services";
-import { counted } from "@quorate/operations/text";
+import { counted, openCatalog } from "@quorate/operations";
 import {
   agentCheckId,
   type Catalog,
   CatalogError,
   CatalogWriter,
+  findProblem,
   type NodeDefinition,
   type ServiceDefinition,
 } from "@quorate/registry";
-import { findProblem } from "@quorate/registry/internal";
 import { z } from "zod";
 import type { Counts, Job } from "./job.ts";
 

@@ -1,5 +1,5 @@
 /** `quoratectl consul import`. */
-import { managementId, parseWith, tokenBody } from "@quorate/consul-api/internal";
+import { managementId, parseWith, tokenBody } from "@quorate/consul-api";
 import { HttpError } from "@quorate/http";
 import { CommandLineError } from "@quorate/program";
 import { z } from "zod";

@@ -1,6 +1,6 @@
 /** Reads a running Consul. */
 import type { ConnectionOptions } from "node:tls";
-import { readBytes, request, withTimeLimit } from "@quorate/operations/io";
+import { readBytes, request, withTimeLimit } from "@quorate/operations";
 import { decodeSecret, sleep, NodeTimers } from "@quorate/platform";
 import { CommandLineError } from "@quorate/program";
 import type { Context } from "../program/context.ts";

@@ -3,7 +3,7 @@
  * identity for a service or a node, and otherwise a policy.
  */
 import { createHash } from "node:crypto";
-import { type LinksBody, parseWith } from "@quorate/consul-api/internal";
+import { type LinksBody, parseWith } from "@quorate/consul-api";
 import { z } from "zod";
 import type { Job } from "./job.ts";
 

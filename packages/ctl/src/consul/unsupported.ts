@@ -1,5 +1,5 @@
 /** Reports what a Consul holds that Quorate has no place for. */
-import { parseWith } from "@quorate/consul-api/internal";
+import { parseWith } from "@quorate/consul-api";
 import { z } from "zod";
 import type { Job } from "./job.ts";
 import { isOff, jsonOf } from "./source.ts";

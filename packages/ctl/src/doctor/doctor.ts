@@ -1,12 +1,12 @@
 import { Readable } from "node:stream";
 import {
   collectBundle,
+  counted,
   diagnose,
   type Diagnosis,
   type Finding,
   settleDeletions,
-} from "@quorate/operations/doctor";
-import { counted } from "@quorate/operations/text";
+} from "@quorate/operations";
 import { CommandLineError } from "@quorate/program";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";

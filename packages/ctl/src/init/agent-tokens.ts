@@ -10,8 +10,8 @@ import {
   dnsId,
   hashOfSecret,
   initIdPrefix,
-} from "@quorate/consul-api/internal";
-import { readAgentReports } from "@quorate/registry/internal";
+} from "@quorate/consul-api";
+import { readAgentReports } from "@quorate/registry";
 import { Failure } from "../program/failure.ts";
 import type { Cluster } from "./cluster-file.ts";
 import type { Folder } from "./folder.ts";

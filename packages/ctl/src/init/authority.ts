@@ -4,7 +4,7 @@ import { createPrivateKey, X509Certificate } from "node:crypto";
 import { isIP } from "node:net";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { readBytes } from "@quorate/operations/io";
+import { readBytes } from "@quorate/operations";
 import { messageOf } from "@quorate/platform";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";

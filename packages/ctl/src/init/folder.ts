@@ -2,7 +2,7 @@ import { randomBytes } from "node:crypto";
 import { chmod, mkdir, readdir, readFile, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { Readable } from "node:stream";
-import { reasonOf } from "@quorate/operations/io";
+import { reasonOf } from "@quorate/operations";
 import { codeOf } from "@quorate/platform";
 import type { z } from "zod";
 import { Failure } from "../program/failure.ts";

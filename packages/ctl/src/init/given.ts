@@ -12,8 +12,7 @@
  * ```
  */
 import { type Client, prefixEnd, toBytes } from "@quorate/client";
-import { codeOf } from "@quorate/platform";
-import { keyText } from "@quorate/platform/internal";
+import { codeOf, keyText } from "@quorate/platform";
 import type { Grants } from "./cluster-file.ts";
 
 /** The role that marks the users of the list. */

@@ -1,8 +1,7 @@
 /** Finds out by a TLS handshake whether two sides trust each other's authorities. */
 import { once } from "node:events";
 import { connect } from "node:tls";
-import { codeOf, messageOf } from "@quorate/platform";
-import { trustOptions } from "@quorate/platform/tls";
+import { codeOf, messageOf, trustOptions } from "@quorate/platform";
 import type { KeyPair } from "./certificates.ts";
 
 /** A port of a host. */

@@ -1,8 +1,6 @@
 import { extname, join, resolve } from "node:path";
-import type { Client } from "@quorate/client";
-import { acceptStore, readHistory } from "@quorate/client/internal";
-import { readBytes } from "@quorate/operations/io";
-import { counted } from "@quorate/operations/text";
+import { acceptStore, type Client, readHistory } from "@quorate/client";
+import { counted, readBytes } from "@quorate/operations";
 import { decodeSecret } from "@quorate/platform";
 import { CommandLineError } from "@quorate/program";
 import { connectTo } from "../program/connection.ts";

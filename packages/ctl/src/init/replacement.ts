@@ -18,7 +18,7 @@
 import { X509Certificate } from "node:crypto";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { readBytes } from "@quorate/operations/io";
+import { readBytes } from "@quorate/operations";
 import { z } from "zod";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";

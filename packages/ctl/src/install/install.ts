@@ -10,7 +10,7 @@ import { once } from "node:events";
 import * as fs from "node:fs";
 import { join } from "node:path";
 import { text as textOf } from "node:stream/consumers";
-import { readBytes } from "@quorate/operations/io";
+import { readBytes } from "@quorate/operations";
 import { messageOf } from "@quorate/platform";
 import { type Role, roles } from "../init/cluster-file.ts";
 import { parseRecord } from "../init/folder.ts";

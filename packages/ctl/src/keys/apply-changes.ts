@@ -1,6 +1,6 @@
 /** Writes the changes of an import, each on the condition that its key is as it was compared. */
 import { type Client, compare, EtcdError, op, type Operation } from "@quorate/client";
-import { counted } from "@quorate/operations/text";
+import { counted } from "@quorate/operations";
 import { codeOf } from "@quorate/platform";
 import type { Context } from "../program/context.ts";
 import type { Change } from "./import-plan.ts";

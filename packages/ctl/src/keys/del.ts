@@ -1,5 +1,5 @@
 import { type Client, ServerError } from "@quorate/client";
-import { counted } from "@quorate/operations/text";
+import { counted } from "@quorate/operations";
 import { confirm } from "../program/confirm.ts";
 import type { Context } from "../program/context.ts";
 import { printResult, wireForm } from "../program/etcdctl-output.ts";

@@ -1,4 +1,4 @@
-import { counted } from "@quorate/operations/text";
+import { counted } from "@quorate/operations";
 import { CommandLineError } from "@quorate/program";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";

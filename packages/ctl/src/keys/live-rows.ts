@@ -2,17 +2,12 @@
  * The rows that say who holds or runs something now. Their past is not restored, whatever the flags
  * say. The packages that write these rows recognise them; this file only puts that into words.
  */
-import { acceptedStoreKey, kvRootOf, settledDeletionsKey } from "@quorate/api/internal";
+import { acceptedStoreKey, kvRootOf, settledDeletionsKey } from "@quorate/api";
 import type { Client } from "@quorate/client";
-import {
-  isPartOfLock,
-  isSessionRow,
-  rootOfKeyRow,
-  unlockedRow,
-} from "@quorate/consul-api/internal";
-import { isKeptByAggregators, isShardSetState } from "@quorate/placement/internal";
-import { isPlaceInQueue } from "@quorate/recipes/internal";
-import { aliveKeyOfRow, isDiscoveryRow } from "@quorate/registry/internal";
+import { isPartOfLock, isSessionRow, rootOfKeyRow, unlockedRow } from "@quorate/consul-api";
+import { isKeptByAggregators, isShardSetState } from "@quorate/placement";
+import { isPlaceInQueue } from "@quorate/recipes";
+import { aliveKeyOfRow, isDiscoveryRow } from "@quorate/registry";
 import type { Difference, Verdict } from "./import-plan.ts";
 
 const ofLock = "of a lock, an election or a session";

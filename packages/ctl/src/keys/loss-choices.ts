@@ -1,5 +1,5 @@
 /** The list of deletions from which the user of `restore` chooses. */
-import { counted, formatInstant, shellWord } from "@quorate/operations/text";
+import { counted, formatInstant, shellWord } from "@quorate/operations";
 import { readDeletionTimes } from "../maintenance/full-store.ts";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";

@@ -5,7 +5,7 @@
  * undone. So the user names the deletion, unless only one can be meant. A key belongs to its last
  * deletion: one that was written and deleted again after the mistake stays deleted.
  */
-import { counted } from "@quorate/operations/text";
+import { counted } from "@quorate/operations";
 import type { Context } from "../program/context.ts";
 import { type Export, idOf } from "./export-file.ts";
 import type { Change, Spared } from "./import-plan.ts";

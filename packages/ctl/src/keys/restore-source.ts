@@ -1,8 +1,9 @@
 /**
  * Reads the keys that `restore` starts from: an earlier revision, a backup, an export or old data.
  */
+import { readPrefixOfBackup, readPrefixOfOldData } from "@quorate/snapshot";
 import { join } from "node:path";
-import { counted, sizeText } from "@quorate/operations/text";
+import { counted, sizeText } from "@quorate/operations";
 import { codeOf, messageOf } from "@quorate/platform";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
@@ -92,7 +93,6 @@ async function readFiles(
   prefix: Uint8Array,
   { backup, oldData = "", oldWalDir = join(oldData, "wal") }: SourceFlags,
 ): Promise<Omit<Export, "prefix">> {
-  const { readPrefixOfBackup, readPrefixOfOldData } = await import("@quorate/snapshot/internal");
   let state = backup ? "Checking the backup" : "Copying the data";
   const query = {
     prefix,

@@ -1,18 +1,13 @@
 /**
  * `quoratectl restore`: an import whose keys come from an earlier revision, a backup or old data.
  */
-import { agentPrefixOfUser, defaultAgentPrefix } from "@quorate/api/internal";
-import {
-  aclRowLabel,
-  type AclVerdict,
-  findRevokedRows,
-  RestoredAcls,
-} from "@quorate/consul-api/internal";
-import { settleDeletions } from "@quorate/operations/doctor";
+import { agentPrefixOfUser, defaultAgentPrefix } from "@quorate/api";
+import { aclRowLabel, type AclVerdict, findRevokedRows, RestoredAcls } from "@quorate/consul-api";
+import { settleDeletions } from "@quorate/operations";
 import { codeOf } from "@quorate/platform";
 import { CommandLineError } from "@quorate/program";
-import { agentPrefixOfAliveRow, catalogRowLabel } from "@quorate/registry/internal";
-import { isRulesKey } from "@quorate/rule-store/internal";
+import { agentPrefixOfAliveRow, catalogRowLabel } from "@quorate/registry";
+import { isRulesKey } from "@quorate/rule-store";
 import { fullStoreFailure, readDeletions } from "../maintenance/full-store.ts";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";

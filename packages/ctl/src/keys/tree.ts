@@ -1,4 +1,4 @@
-import { counted } from "@quorate/operations/text";
+import { counted } from "@quorate/operations";
 import type { Context } from "../program/context.ts";
 import { readable } from "../program/readable.ts";
 import { idOf } from "./export-file.ts";

@@ -1,4 +1,4 @@
-import { sizeText } from "@quorate/operations/text";
+import { sizeText } from "@quorate/operations";
 import { askStatus, endpointsOf, failureText, longCallOptions } from "../member/members.ts";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";

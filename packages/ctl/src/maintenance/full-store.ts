@@ -1,6 +1,10 @@
 /** What `restore` and `compact` know of deletions, and say on a full store. */
-import { type DeletionFacts, keepingSteps, readDeletionFacts } from "@quorate/operations/doctor";
-import { readMemberFacts } from "@quorate/operations/members";
+import {
+  type DeletionFacts,
+  keepingSteps,
+  readDeletionFacts,
+  readMemberFacts,
+} from "@quorate/operations";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
 import { tlsOf } from "../program/tls.ts";

@@ -1,6 +1,6 @@
 import type { Member, StatusResponse } from "@quorate/api";
 import type { CallOptions, Client } from "@quorate/client";
-import { failureReason } from "@quorate/operations/io";
+import { failureReason } from "@quorate/operations";
 import { codeOf } from "@quorate/platform";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";

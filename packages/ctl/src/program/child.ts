@@ -10,7 +10,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { constants } from "node:os";
 import { setTimeout as delay } from "node:timers/promises";
-import { reasonOf } from "@quorate/operations/io";
+import { reasonOf } from "@quorate/operations";
 import { codeOf, onAbort } from "@quorate/platform";
 import type { Context } from "./context.ts";
 import { Failure } from "./failure.ts";

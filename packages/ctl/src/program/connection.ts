@@ -1,5 +1,10 @@
-import type { Client, ClientOptions } from "@quorate/client";
-import { readBytes } from "@quorate/operations/io";
+import {
+  type Client,
+  type ClientOptions,
+  connectToStore,
+  InvalidOptionsError,
+} from "@quorate/client";
+import { readBytes } from "@quorate/operations";
 import { decodeSecret, FileSystemError } from "@quorate/platform";
 import type { Context, Host } from "./context.ts";
 import { Failure } from "./failure.ts";
@@ -10,8 +15,6 @@ export async function connectTo(
   globals: GlobalValues,
   credentials: Context["credentials"],
 ): Promise<Client> {
-  // Imported here, so that commands without a store do not pay for loading gRPC.
-  const { connectToStore, InvalidOptionsError } = await import("@quorate/client");
   const auth = await credentials();
   const { endpoints, cacert: caFile, cert: certFile, key: keyFile } = globals;
   const deadlineMillis = globals["command-timeout"];

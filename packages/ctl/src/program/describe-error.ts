@@ -3,7 +3,7 @@ import {
   OperationError,
   type OperationErrorCode,
   type OperationRemedy,
-} from "@quorate/operations/io";
+} from "@quorate/operations";
 import { codeOf } from "@quorate/platform";
 import { exitCodes, Failure } from "./failure.ts";
 

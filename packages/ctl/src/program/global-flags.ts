@@ -115,7 +115,7 @@ export async function readGlobals(flags: Source, environment: Environment): Prom
   const given = withEnvironment(flags, environment);
   const problems: string[] = [];
   const read = async (how: "readFile" | "readProfile", path: string | undefined): Promise<Source> =>
-    path ? (await import("@quorate/program/file"))[how](path, settings, problems) : new Map();
+    path ? (await import("./settings-files.ts"))[how](path, settings, problems) : new Map();
   const profile = await read("readProfile", profileOf(flags, environment));
   const filed = await read("readFile", given.get("config-file")?.texts.at(-1));
   const values = toValues(settings, new Map([...profile, ...filed, ...given]), problems);

@@ -3,9 +3,8 @@ import { existsSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import type { ResponseHeader } from "@quorate/api";
-import type { Client } from "@quorate/client";
-import { readHistory } from "@quorate/client/internal";
-import { shellWord } from "@quorate/operations/text";
+import { type Client, readHistory } from "@quorate/client";
+import { shellWord } from "@quorate/operations";
 
 /** The file that exists once the cluster does, and holds the id of its store if that is known. */
 export const storeRecord = "authority/store-id";

@@ -1,6 +1,6 @@
 import { open, rename, rm, stat } from "node:fs/promises";
 import { dirname } from "node:path";
-import { reasonOf } from "@quorate/operations/io";
+import { reasonOf } from "@quorate/operations";
 import { Failure } from "./failure.ts";
 
 /**

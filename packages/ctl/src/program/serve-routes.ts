@@ -1,8 +1,8 @@
-import { StoreGuard } from "@quorate/client/internal";
+import { StoreGuard } from "@quorate/client";
 import { once } from "node:events";
 import { HttpListener, type Router } from "@quorate/http";
-import { listenOn } from "@quorate/operations/io";
-import { CertificateError } from "@quorate/platform/tls";
+import { listenOn } from "@quorate/operations";
+import { CertificateError } from "@quorate/platform";
 import { type Address, withListenTls } from "@quorate/program";
 import type { Context } from "./context.ts";
 import { Failure } from "./failure.ts";

@@ -1,5 +1,5 @@
 import { buffer } from "node:stream/consumers";
-import { readBytes } from "@quorate/operations/io";
+import { readBytes } from "@quorate/operations";
 import { decodeText } from "@quorate/platform";
 import type { Input } from "./context.ts";
 import { Failure } from "./failure.ts";

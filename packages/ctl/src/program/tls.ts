@@ -1,5 +1,6 @@
+import { checkServerIdentity, trustOptions } from "@quorate/platform";
 import type { ConnectionOptions } from "node:tls";
-import { readBytes } from "@quorate/operations/io";
+import { readBytes } from "@quorate/operations";
 import type { GlobalValues } from "./global-flags.ts";
 
 /**
@@ -12,7 +13,6 @@ export async function tlsOf({
   key,
 }: GlobalValues): Promise<ConnectionOptions | undefined> {
   if (cacert === undefined && cert === undefined) return undefined;
-  const { checkServerIdentity, trustOptions } = await import("@quorate/platform/tls");
   const read = async (path: string): Promise<Buffer> => Buffer.from(await readBytes(path));
   return {
     checkServerIdentity,

@@ -1,4 +1,4 @@
-import { acceptStore, readHistory } from "@quorate/client/internal";
+import { acceptStore, readHistory } from "@quorate/client";
 import { confirm } from "../program/confirm.ts";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";

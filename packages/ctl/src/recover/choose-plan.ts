@@ -3,7 +3,7 @@
  * reach, so a partitioned member reports a lost majority while the others still serve. A plan is
  * carried out only if it covers every running member.
  */
-import type { Plan } from "@quorate/snapshot/internal";
+import type { Plan } from "@quorate/snapshot";
 
 /** What one member has found. */
 export interface View {

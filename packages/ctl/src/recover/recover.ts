@@ -1,8 +1,8 @@
 import { stat } from "node:fs/promises";
 import { setTimeout as delay } from "node:timers/promises";
-import { counted } from "@quorate/operations/text";
+import { counted } from "@quorate/operations";
 import { CommandLineError } from "@quorate/program";
-import type { Plan } from "@quorate/snapshot/internal";
+import type { Plan } from "@quorate/snapshot";
 import { confirm } from "../program/confirm.ts";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";

@@ -1,5 +1,5 @@
 /** Queries every member that the operator can reach, before any of them gets an order. */
-import { counted } from "@quorate/operations/text";
+import { counted } from "@quorate/operations";
 import { messageOf } from "@quorate/platform";
 import type { Context } from "../program/context.ts";
 import { exitCodes, Failure } from "../program/failure.ts";

@@ -1,11 +1,11 @@
 import {
   applyPlan,
+  listed,
   planApply,
   type PlannedChange,
   refuseBreaking,
   withAutomaticRules,
-} from "@quorate/operations/rules";
-import { listed } from "@quorate/operations/text";
+} from "@quorate/operations";
 import { usualMaxRuleBytes } from "@quorate/rule-store";
 import type { Context } from "../program/context.ts";
 import { changeRecords, changeText } from "./change-text.ts";

@@ -1,4 +1,4 @@
-import { type ChangedRule, changedRules, describeRule } from "@quorate/operations/rules";
+import { type ChangedRule, changedRules, describeRule } from "@quorate/operations";
 import { formatDifferences, type RuleDifference } from "@quorate/rules";
 import type { Output } from "../program/output.ts";
 

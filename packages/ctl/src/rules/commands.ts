@@ -1,5 +1,5 @@
-import { reachSettings } from "@quorate/http/client";
-import { instantForms, parseInstant } from "@quorate/operations/text";
+import { reachSettings } from "@quorate/http";
+import { instantForms, parseInstant } from "@quorate/operations";
 import {
   command,
   type Group,

@@ -1,11 +1,13 @@
 /** The commands that show the aggregators' own counts of series. */
 import {
+  counted,
   describeExplosion,
   findInstances,
+  formatInstant,
   readSeriesCounts,
-} from "@quorate/operations/aggregators";
-import { counted, formatInstant, shellWord } from "@quorate/operations/text";
-import type { SeriesCounts } from "@quorate/placement/internal";
+  shellWord,
+} from "@quorate/operations";
+import type { SeriesCounts } from "@quorate/placement";
 import { formatMillis } from "@quorate/rules";
 import { requestOptionsOf } from "../aggregator/instance-flags.ts";
 import type { Context } from "../program/context.ts";

@@ -1,4 +1,4 @@
-import { changeOptionsOf, newNamespaceEffects } from "@quorate/operations/rules";
+import { changeOptionsOf, newNamespaceEffects } from "@quorate/operations";
 import type { Context } from "../program/context.ts";
 import { changeRequestOf, openRules, type ChangeFlags } from "./rule-access.ts";
 

@@ -1,4 +1,4 @@
-import { type CutOverEffect, cutOverEffectsOnAlerts } from "@quorate/operations/rules";
+import { type CutOverEffect, cutOverEffectsOnAlerts, readExpressions } from "@quorate/operations";
 import type { RuleStore } from "@quorate/rule-store";
 import type { RuleDifference } from "@quorate/rules";
 import type { Context } from "../program/context.ts";
@@ -15,10 +15,8 @@ export async function noteCutOver(
   { expressions: paths = [] }: AlertFlags,
   differences: readonly RuleDifference[],
 ): Promise<readonly CutOverEffect[]> {
-  // The PromQL parser is slow to load.
-  const advice = paths.length > 0 ? await import("@quorate/operations/advice") : undefined;
   // These readers decide nothing, so one that cannot be opened is only named.
-  const found = await advice?.readExpressions(paths, () => true);
+  const found = paths.length > 0 ? await readExpressions(paths, () => true) : undefined;
   for (const problem of found?.problems ?? []) output.note(`Not checked: ${problem}`);
   const effects = await cutOverEffectsOnAlerts(store, differences, found?.expressions);
   for (const { message } of effects) output.note(message);

@@ -1,4 +1,4 @@
-import { brokenReaderEffects, changeOptionsOf, versionOf } from "@quorate/operations/rules";
+import { brokenReaderEffects, changeOptionsOf, versionOf } from "@quorate/operations";
 import { allRules, definitionsOf, diffRules, type RuleChange, type RuleSet } from "@quorate/rules";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";

@@ -1,5 +1,4 @@
-import { diffFiles, diffVersions, withAutomaticRules } from "@quorate/operations/rules";
-import { counted } from "@quorate/operations/text";
+import { counted, diffFiles, diffVersions, withAutomaticRules } from "@quorate/operations";
 import type { RuleStore } from "@quorate/rule-store";
 import type { RuleDifference } from "@quorate/rules";
 import type { Context } from "../program/context.ts";

@@ -1,7 +1,11 @@
-import type { DryRunResult, Unchecked } from "@quorate/operations/advice";
-import { counted, expressionSource, firstOf } from "@quorate/operations/text";
-import type { ExpressionReport, SeriesList } from "@quorate/rule-tools";
-import { describeDelay } from "@quorate/rule-tools/internal";
+import {
+  counted,
+  type DryRunResult,
+  expressionSource,
+  firstOf,
+  type Unchecked,
+} from "@quorate/operations";
+import { describeDelay, type ExpressionReport, type SeriesList } from "@quorate/rule-tools";
 import type { Output } from "../program/output.ts";
 import { formatTable } from "../program/table.ts";
 

@@ -1,6 +1,4 @@
-import { dryRun as predictChange } from "@quorate/operations/advice";
-import { readStoredRules } from "@quorate/operations/rules";
-import { counted } from "@quorate/operations/text";
+import { counted, dryRun as predictChange, readStoredRules } from "@quorate/operations";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
 import { printDryRun, uncheckedText } from "./dry-run-text.ts";

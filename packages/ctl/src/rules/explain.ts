@@ -1,16 +1,16 @@
 import {
+  type AggregatorSettings,
   compileFiles,
   compileStored,
   type ExplainedOutput,
   explainSeries,
-  type AggregatorSettings,
+  formatInstant,
+  readLines,
+  readStoredRules,
   type RuleSource,
   type RuleVerdict,
   type SeriesExplanation,
-} from "@quorate/operations/advice";
-import { readStoredRules } from "@quorate/operations/rules";
-import { readLines } from "@quorate/operations/series";
-import { formatInstant } from "@quorate/operations/text";
+} from "@quorate/operations";
 import { formatMillis, MetricError, parseMetric } from "@quorate/rules";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";

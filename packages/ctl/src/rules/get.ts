@@ -1,4 +1,4 @@
-import { ruleText } from "@quorate/operations/rules";
+import { ruleText } from "@quorate/operations";
 import {
   allRules,
   definitionsOf,

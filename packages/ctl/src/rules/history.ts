@@ -1,5 +1,4 @@
-import { ruleHistory } from "@quorate/operations/rules";
-import { formatInstant } from "@quorate/operations/text";
+import { formatInstant, ruleHistory } from "@quorate/operations";
 import type { RuleHistoryEntry } from "@quorate/rules";
 import type { Context } from "../program/context.ts";
 import { formatTable } from "../program/table.ts";

@@ -1,4 +1,4 @@
-import { counted } from "@quorate/operations/text";
+import { counted } from "@quorate/operations";
 import { formatRules, validateRules } from "@quorate/rules";
 import { convertRules } from "@quorate/rule-tools";
 import type { Context } from "../program/context.ts";

@@ -1,5 +1,4 @@
-import { findInstances, readInstanceReports } from "@quorate/operations/aggregators";
-import { layoutWarnings } from "@quorate/operations/rules";
+import { findInstances, layoutWarnings, readInstanceReports } from "@quorate/operations";
 import type { RuleDifference } from "@quorate/rules";
 import { requestOptionsOf } from "../aggregator/instance-flags.ts";
 import type { Context } from "../program/context.ts";

@@ -1,5 +1,4 @@
-import { describeRule, listNamespaces } from "@quorate/operations/rules";
-import { formatInstant } from "@quorate/operations/text";
+import { describeRule, formatInstant, listNamespaces } from "@quorate/operations";
 import { allRules, definitionsOf, type RuleSet } from "@quorate/rules";
 import type { Context } from "../program/context.ts";
 import { formatTable } from "../program/table.ts";

@@ -1,4 +1,4 @@
-import { planMend } from "@quorate/operations/advice";
+import { planMend } from "@quorate/operations";
 import type { Context } from "../program/context.ts";
 import { changeRecords, changeText } from "./change-text.ts";
 import { noteCutOver } from "./cut-over-notes.ts";

@@ -1,4 +1,4 @@
-import { checkRuleFile, type RuleFile } from "@quorate/operations/rules";
+import { checkRuleFile, type RuleFile } from "@quorate/operations";
 import { formatProblem } from "@quorate/rules";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";

@@ -1,7 +1,12 @@
-import { checkReaders } from "@quorate/operations/advice";
-import { foundOf, type StoredReaders } from "@quorate/operations/readers";
-import { describeLoss, readerNames, readStoredRules } from "@quorate/operations/rules";
-import { shellWord } from "@quorate/operations/text";
+import {
+  checkReaders,
+  describeLoss,
+  foundOf,
+  readerNames,
+  readStoredRules,
+  shellWord,
+  type StoredReaders,
+} from "@quorate/operations";
 import type { RuleStore } from "@quorate/rule-store";
 import type { Context } from "../program/context.ts";
 

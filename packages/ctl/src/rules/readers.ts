@@ -1,28 +1,27 @@
 /** `quoratectl rules readers`, and the readers that `suggest` and `dry-run` check. */
 import { ServerError } from "@quorate/client";
 import {
+  counted,
+  forgetReaders,
+  formatInstant,
   type FoundExpressions,
+  foundOf,
   loadedQueryOffset,
+  loadReaders,
+  OperationError,
   originName,
   type ReaderOrigin,
   readExpressions,
   readGrafana,
   refreshReaders,
-} from "@quorate/operations/advice";
-import { OperationError } from "@quorate/operations/io";
-import {
-  forgetReaders,
-  foundOf,
-  loadReaders,
   reinstateReader,
+  type RemoteSource,
   saveReaderTiming,
   setReaderAside,
   type StoredReaders,
   withSetAside,
-} from "@quorate/operations/readers";
-import type { ReachValues } from "@quorate/http/client";
-import type { RemoteSource } from "@quorate/operations/series";
-import { counted, formatInstant } from "@quorate/operations/text";
+} from "@quorate/operations";
+import type { ReachValues } from "@quorate/http";
 import { redactUrls } from "@quorate/platform";
 import { parseHttpUrl } from "@quorate/program";
 import type { Context } from "../program/context.ts";

@@ -1,4 +1,4 @@
-import { checkRollback, planRollback, rollBack } from "@quorate/operations/rules";
+import { checkRollback, planRollback, rollBack } from "@quorate/operations";
 import type { Context } from "../program/context.ts";
 import { changeRecords, changeText } from "./change-text.ts";
 import { type AlertFlags, noteCutOver } from "./cut-over-notes.ts";

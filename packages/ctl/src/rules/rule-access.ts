@@ -1,5 +1,4 @@
-import type { ChangeRequest, NamespaceVersion } from "@quorate/operations/rules";
-import { formatInstant } from "@quorate/operations/text";
+import { type ChangeRequest, formatInstant, type NamespaceVersion } from "@quorate/operations";
 import { m3Keys, RuleStore } from "@quorate/rule-store";
 import type { Context } from "../program/context.ts";
 

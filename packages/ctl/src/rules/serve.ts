@@ -1,5 +1,5 @@
 import { createRouter, type GuardOptions, guardOf, type Router, targetOf } from "@quorate/http";
-import { aggregationRuleRoutes, checkM3Change } from "@quorate/operations/api";
+import { aggregationRuleRoutes, checkM3Change } from "@quorate/operations";
 import { type RequestHandler, ruleApi, type RuleStore } from "@quorate/rule-store";
 import type { Context } from "../program/context.ts";
 import { type ListenFlags, serveRoutes } from "../program/serve-routes.ts";

@@ -1,5 +1,9 @@
-import { type AggregatorSettings, aggregatorSettings } from "@quorate/operations/advice";
-import { findInstances, readInstanceStatus } from "@quorate/operations/aggregators";
+import {
+  type AggregatorSettings,
+  aggregatorSettings,
+  findInstances,
+  readInstanceStatus,
+} from "@quorate/operations";
 import { formatMillis } from "@quorate/rules";
 import { requestOptionsOf } from "../aggregator/instance-flags.ts";
 import type { Context } from "../program/context.ts";

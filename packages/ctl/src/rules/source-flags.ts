@@ -1,18 +1,13 @@
 /** Turns the flags that say where series come from into the arguments of an operation. */
+import { reachProblem, type ReachValues, toReachAndRest, unusedProxyWarning } from "@quorate/http";
 import {
-  reachProblem,
-  type ReachValues,
-  toReachAndRest,
-  unusedProxyWarning,
-} from "@quorate/http/client";
-import {
+  counted,
   fileSource,
   type Progress,
   type RemoteSource,
   type SeriesSources,
   type TextSource,
-} from "@quorate/operations/series";
-import { counted } from "@quorate/operations/text";
+} from "@quorate/operations";
 import { redactUrl } from "@quorate/platform";
 import { parseHttpUrl } from "@quorate/program";
 import { parseSelector, RuleTextError, type SeriesSelector } from "@quorate/rules";

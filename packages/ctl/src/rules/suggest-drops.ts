@@ -1,8 +1,7 @@
 /** `quoratectl rules suggest --relabel`: the drops alone, for the remote write of a Prometheus. */
-import { findReaders, suggest, type SuggestRequest } from "@quorate/operations/advice";
-import { counted, firstOf } from "@quorate/operations/text";
+import { counted, findReaders, firstOf, suggest, type SuggestRequest } from "@quorate/operations";
 import { CommandLineError } from "@quorate/program";
-import { formatDrops, maySelect, seriesOf, type Spelling } from "@quorate/rule-tools/internal";
+import { formatDrops, maySelect, seriesOf, type Spelling } from "@quorate/rule-tools";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
 import { type ReaderFlags, readersOf } from "./readers.ts";

@@ -1,10 +1,11 @@
 import {
+  counted,
   findReaders,
+  readStoredRules,
+  type StoredRules,
   suggest as suggestRules,
   type SuggestRequest,
-} from "@quorate/operations/advice";
-import { readStoredRules, type StoredRules } from "@quorate/operations/rules";
-import { counted } from "@quorate/operations/text";
+} from "@quorate/operations";
 import { CommandLineError } from "@quorate/program";
 import { formatAdvice } from "@quorate/rule-tools";
 import { aggregateLimits, plainAggregationRule } from "@quorate/rules";

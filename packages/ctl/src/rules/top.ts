@@ -1,4 +1,4 @@
-import { counted } from "@quorate/operations/text";
+import { counted, topMetrics } from "@quorate/operations";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
 import { formatTable } from "../program/table.ts";
@@ -26,7 +26,6 @@ export async function top(
   if (aggregator !== undefined)
     output.note("Without --aggregator, this command shows the cluster's counts at once.");
   const sources = await sourcesOf(context, flags);
-  const { topMetrics } = await import("@quorate/operations/advice");
   const {
     series: count,
     metricCount,

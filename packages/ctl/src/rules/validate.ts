@@ -1,10 +1,10 @@
 import {
   checkRuleFile,
+  counted,
   ignoredByM3Effects,
   type Validation,
   validationOf,
-} from "@quorate/operations/rules";
-import { counted } from "@quorate/operations/text";
+} from "@quorate/operations";
 import { formatProblem, type RuleDocument } from "@quorate/rules";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";

@@ -1,12 +1,15 @@
 /** The report of `quoratectl rules verify`. */
-import type {
-  Evidence,
-  Verification,
-  VerifiedQuery,
-  VerifiedRule,
-} from "@quorate/operations/advice";
-import { counted, firstOf, formatInstant, oneLine } from "@quorate/operations/text";
-import type { Episode } from "@quorate/rule-tools/internal";
+import {
+  counted,
+  type Evidence,
+  firstOf,
+  formatInstant,
+  oneLine,
+  type Verification,
+  type VerifiedQuery,
+  type VerifiedRule,
+} from "@quorate/operations";
+import type { Episode } from "@quorate/rule-tools";
 import { formatSelector } from "@quorate/rules";
 
 const shownQueries = 20;

@@ -1,7 +1,11 @@
-import { type Verification, verify as verifyRules } from "@quorate/operations/advice";
-import type { RemoteSource } from "@quorate/operations/series";
-import { counted, oneLine } from "@quorate/operations/text";
-import type { Allowance } from "@quorate/rule-tools/internal";
+import {
+  counted,
+  oneLine,
+  type RemoteSource,
+  type Verification,
+  verify as verifyRules,
+} from "@quorate/operations";
+import type { Allowance } from "@quorate/rule-tools";
 import { formatMillis } from "@quorate/rules";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";

@@ -7,16 +7,21 @@
  * remove the first copy's registration.
  */
 import { type Client, EtcdError, type Lease, Mirror } from "@quorate/client";
-import { failureReason } from "@quorate/operations/io";
-import { oneLine } from "@quorate/operations/text";
+import { failureReason, oneLine } from "@quorate/operations";
 import { Deadline, LinkedSignal, onAbort, redactUrls, sleep, within } from "@quorate/platform";
-import { type CheckState, HistoryRecorder, type Instance, type Status } from "@quorate/registry";
 import {
+  type ActiveProbe,
+  AllowedTargets,
+  type CheckState,
+  HistoryRecorder,
+  type Instance,
   type ProgramOutcome,
   ProgramRows,
   type ProgramRowsOptions,
-} from "@quorate/registry/internal";
-import { type ActiveProbe, AllowedTargets, runProbe, Thresholds } from "@quorate/registry/probes";
+  runProbe,
+  type Status,
+  Thresholds,
+} from "@quorate/registry";
 
 /** Options of a {@link Registration}. */
 export interface RegistrationOptions extends Omit<ProgramRowsOptions, "onView"> {

@@ -8,7 +8,7 @@ import {
 } from "@quorate/client";
 import { onAbort, sleep } from "@quorate/platform";
 import { CommandLineError } from "@quorate/program";
-import { firstAddress } from "@quorate/registry/probes";
+import { firstAddress } from "@quorate/registry";
 import { runChild } from "../program/child.ts";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";

@@ -1,14 +1,14 @@
 import { compare } from "@quorate/client";
-import { changeMaintenance, changeNode, instancesWith } from "@quorate/operations/services";
+import { changeMaintenance, changeNode, instancesWith } from "@quorate/operations";
 import { CommandLineError } from "@quorate/program";
-import type {
-  Catalog,
-  CatalogWriter,
-  CheckDefinition,
-  Instance,
-  Maintenance,
+import {
+  type Catalog,
+  type CatalogWriter,
+  type CheckDefinition,
+  type Instance,
+  isProgram,
+  type Maintenance,
 } from "@quorate/registry";
-import { isProgram } from "@quorate/registry/internal";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
 import { definitionOf, type DescribedInstance, describeInstance } from "./described-instance.ts";

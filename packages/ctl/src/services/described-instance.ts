@@ -1,7 +1,6 @@
 import { isIPv6 } from "node:net";
 import { CommandLineError, parseHttpUrl } from "@quorate/program";
-import type { ServiceDefinition } from "@quorate/registry";
-import type { ActiveProbe } from "@quorate/registry/probes";
+import type { ActiveProbe, ServiceDefinition } from "@quorate/registry";
 import type { InstanceFlags } from "./flags.ts";
 
 /** The instance that flags describe. */

@@ -1,4 +1,4 @@
-import { describeCheck, failingChecks } from "@quorate/operations/services";
+import { describeCheck, failingChecks } from "@quorate/operations";
 import { hostPortOf, type Instance, isInMaintenance } from "@quorate/registry";
 import type { Output } from "../program/output.ts";
 

@@ -1,4 +1,4 @@
-import { openCatalog } from "@quorate/operations/services";
+import { openCatalog } from "@quorate/operations";
 import type { Catalog } from "@quorate/registry";
 import type { Context } from "../program/context.ts";
 

@@ -1,5 +1,5 @@
 import { nearestName } from "@quorate/encoding";
-import { formatInstant, oneLine } from "@quorate/operations/text";
+import { formatInstant, oneLine } from "@quorate/operations";
 import { CommandLineError } from "@quorate/program";
 import { type Catalog, type HistoryEntry, readHistory } from "@quorate/registry";
 import type { Context } from "../program/context.ts";

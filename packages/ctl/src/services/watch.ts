@@ -1,4 +1,4 @@
-import { formatInstant, oneLine } from "@quorate/operations/text";
+import { formatInstant, oneLine } from "@quorate/operations";
 import { NodeTimers, sleep } from "@quorate/platform";
 import { type Instance, type Service, serviceTopic } from "@quorate/registry";
 import type { Context } from "../program/context.ts";

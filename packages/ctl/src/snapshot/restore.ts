@@ -1,7 +1,13 @@
+import {
+  BoltReader,
+  type MemberFlag,
+  newMemberOf,
+  RestoreError,
+  restoreSnapshot,
+} from "@quorate/snapshot";
 import { stat } from "node:fs/promises";
-import { counted } from "@quorate/operations/text";
+import { counted } from "@quorate/operations";
 import { NodeFileSystem } from "@quorate/platform";
-import type { MemberFlag } from "@quorate/snapshot";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
 
@@ -21,7 +27,6 @@ export async function restore(
   [snapshotPath = ""]: readonly string[],
 ): Promise<void> {
   const { "skip-hash-check": isChecksumSkipped, "bump-revision": revisionBump } = flags;
-  const { newMemberOf, RestoreError, restoreSnapshot } = await import("@quorate/snapshot");
   // The member's flags are validated now, so that a mistake does not show only when the member
   // starts.
   const server = newMemberOf(flags);
@@ -63,7 +68,6 @@ export async function restore(
 
 /** Whether authentication is enabled in a snapshot that is known to be intact. */
 async function hasUsers(path: string): Promise<boolean> {
-  const { BoltReader } = await import("@quorate/snapshot");
   const file = await new NodeFileSystem().open(path, "read");
   try {
     const rows = [...new BoltReader(file, (await stat(path)).size).rows("auth")];

@@ -1,5 +1,5 @@
 import type { StatusResponse } from "@quorate/api";
-import { sizeText } from "@quorate/operations/text";
+import { sizeText } from "@quorate/operations";
 import { askStatus } from "../member/members.ts";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";

@@ -1,4 +1,4 @@
-import { sizeText } from "@quorate/operations/text";
+import { sizeText } from "@quorate/operations";
 import { inspectSnapshot, type SnapshotSummary } from "@quorate/snapshot";
 import type { Context } from "../program/context.ts";
 import { printRows } from "../program/etcdctl-output.ts";

@@ -1,7 +1,7 @@
 /** `endpoint status`, `health` and `hashkv`, with the output of etcdctl. */
 import { AlarmRequestAlarmAction, type StatusResponse } from "@quorate/api";
 import { ServerError } from "@quorate/client";
-import { sizeText } from "@quorate/operations/text";
+import { sizeText } from "@quorate/operations";
 import { alarmName } from "../maintenance/alarm.ts";
 import {
   askStatus,

@@ -1,14 +1,14 @@
 import type { Member } from "@quorate/api";
 import {
-  readMetrics,
   awaitedVotersOf,
   type MemberMetrics,
-  replaceCommand,
   type MemberState,
+  readMetrics,
+  replaceCommand,
+  sizeText,
   toleranceOf,
   unknownTolerance,
-} from "@quorate/operations/members";
-import { sizeText } from "@quorate/operations/text";
+} from "@quorate/operations";
 import {
   askMembers,
   askStatus,

@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { connect } from "@quorate/client";
-import { findInstances } from "@quorate/operations/aggregators";
+import { findInstances } from "@quorate/operations";
 import { until } from "../../../../test/support/deadline.ts";
 import { fileURLToPath } from "node:url";
 import { HttpListener } from "@quorate/http";

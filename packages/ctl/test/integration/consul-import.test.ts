@@ -5,7 +5,7 @@ import type { AddressInfo } from "node:net";
 import { json } from "node:stream/consumers";
 import { test, type TestContext } from "node:test";
 import { connect } from "@quorate/client";
-import { decodeEntry } from "@quorate/consul-api/locks";
+import { decodeEntry } from "@quorate/consul-api";
 import { startAgent } from "../../../../test/support/agent-process.ts";
 import { startMemberInProcess } from "../../../../test/support/member-in-process.ts";
 import { atStore } from "../at-store.ts";

@@ -3,10 +3,9 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
 import { connect, op } from "@quorate/client";
-import { diagnose, type Diagnosis, type Finding } from "@quorate/operations/doctor";
-import { readMemberFacts } from "@quorate/operations/members";
+import { diagnose, type Diagnosis, type Finding, readMemberFacts } from "@quorate/operations";
 import { CatalogKeys } from "@quorate/registry";
-import { startTestCluster, type TestCluster } from "@quorate/server/testing";
+import { startTestCluster, type TestCluster } from "@quorate/server";
 import { type Outcome, quoratectl } from "../host.ts";
 
 /** Codes of findings that depend on the machine that runs the test. */

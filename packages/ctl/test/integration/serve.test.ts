@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { request } from "@quorate/operations/io";
+import { request } from "@quorate/operations";
 import { ChildProgram } from "../../../../test/support/child-program.ts";
 import { startStore } from "../../../../test/support/store.ts";
 

@@ -7,7 +7,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import type { Verification } from "@quorate/operations/advice";
+import type { Verification } from "@quorate/operations";
 import { Prometheus, remoteWrite } from "../../../../test/support/prometheus.ts";
 import { encodeSamples, type Sample } from "../../../../test/support/traffic/write-request.ts";
 import { quoratectl } from "../host.ts";

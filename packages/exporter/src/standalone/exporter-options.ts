@@ -3,6 +3,7 @@ import type { GuardSettings } from "@quorate/http";
 import type { LogLevel } from "@quorate/platform";
 import {
   address,
+  defineService,
   duration,
   guardSettings,
   keyPrefix,
@@ -10,10 +11,10 @@ import {
   type ListenTls,
   listenTlsSettings,
   logLevel,
+  type ServiceCommandLine,
   storeSettings,
   withListenTls,
 } from "@quorate/program";
-import { defineService, type ServiceCommandLine } from "@quorate/program/service";
 
 /** Settings of the standalone exporter. */
 export interface ExporterOptions extends StoreConnection, GuardSettings {

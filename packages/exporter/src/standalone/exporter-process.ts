@@ -11,14 +11,14 @@ import {
 import {
   anyone,
   type Call,
+  createApp,
   guardOf,
+  healthRoutes,
   HttpListener,
   respondWithText,
   type Route,
   route,
-  healthRoutes,
 } from "@quorate/http";
-import { createApp } from "@quorate/http/express";
 import type { Clock, Logger } from "@quorate/platform";
 import { parseTargetQuery, scrapeTarget, targetGroups } from "@quorate/registry";
 import {

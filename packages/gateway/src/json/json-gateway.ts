@@ -11,8 +11,7 @@
  */
 import type { IncomingMessage, RequestListener, ServerResponse } from "node:http";
 import { toHttpStatus, toWireError, type WireError } from "@quorate/api";
-import { respondWithText } from "@quorate/http";
-import { toSendable } from "@quorate/http/internal";
+import { respondWithText, toSendable } from "@quorate/http";
 import { HttpCaller } from "./http-caller.ts";
 import {
   findMethod,

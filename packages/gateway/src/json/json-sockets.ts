@@ -11,8 +11,7 @@
  */
 import { type IncomingMessage, type Server, ServerResponse } from "node:http";
 import { toWireError } from "@quorate/api";
-import { type GuardOptions, admitRequest } from "@quorate/http";
-import { toSendable } from "@quorate/http/internal";
+import { admitRequest, type GuardOptions, toSendable } from "@quorate/http";
 import type { WebSocket, WebSocketServer } from "ws";
 import { HttpCaller } from "./http-caller.ts";
 import {

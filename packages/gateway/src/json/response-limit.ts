@@ -5,12 +5,7 @@
  */
 import { getHeapStatistics } from "node:v8";
 import { messageFields, Reader, type WireError } from "@quorate/api";
-import {
-  hasRoomForList,
-  nodeMemory,
-  shortListBytes,
-  smallReadBytes,
-} from "@quorate/platform/internal";
+import { hasRoomForList, nodeMemory, shortListBytes, smallReadBytes } from "@quorate/platform";
 
 /** Bytes of heap that each key of a response takes on its way, apart from its content. */
 export const heapPerKey = { json: 400, directories: 1_200 } as const;

@@ -16,10 +16,8 @@
  * comparison clears it.
  */
 import { AlarmRequestAlarmAction, AlarmType, encodeAlarmRequest } from "@quorate/api";
-import { CompactedError } from "@quorate/mvcc";
-import type { HistoryHashes } from "@quorate/mvcc/internal";
-import { toMemberId } from "@quorate/raft";
-import { voteResult } from "@quorate/raft/internal";
+import { CompactedError, type HistoryHashes } from "@quorate/mvcc";
+import { toMemberId, voteResult } from "@quorate/raft";
 import type { DecodedRequest, DigestSteps, StateDigest } from "@quorate/state-machine";
 import type { MemberContext } from "../member-context.ts";
 import type { MemberPart } from "../member-part.ts";

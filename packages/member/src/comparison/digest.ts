@@ -1,5 +1,5 @@
 /** What members compare: the digest of the state, and hashes of its history. */
-import type { HistoryHashes } from "@quorate/mvcc/internal";
+import type { HistoryHashes } from "@quorate/mvcc";
 import { toFields } from "@quorate/platform";
 import { digestParts, type StateDigest } from "@quorate/state-machine";
 

@@ -11,9 +11,8 @@
  * stops.
  */
 import { dirname } from "node:path";
-import { readText, replaceFile } from "@quorate/platform/internal";
-import type { MemberId, Ready } from "@quorate/raft";
-import { RaftDivergedError, voteResult } from "@quorate/raft/internal";
+import { readText, replaceFile } from "@quorate/platform";
+import { type MemberId, RaftDivergedError, type Ready, voteResult } from "@quorate/raft";
 import { FrameKind } from "../frame-kind.ts";
 import type { MemberContext } from "../member-context.ts";
 import type { MemberPart } from "../member-part.ts";

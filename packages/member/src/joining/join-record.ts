@@ -4,8 +4,7 @@
  * takes part in consensus: an id that has voted must never return without its log.
  */
 import { dirname } from "node:path";
-import { type FileSystem, parseFields, toFields } from "@quorate/platform";
-import { replaceFile } from "@quorate/platform/internal";
+import { type FileSystem, parseFields, replaceFile, toFields } from "@quorate/platform";
 import type { InitialCluster } from "@quorate/state-machine";
 import { writeGeneration } from "../recovery/generation-file.ts";
 

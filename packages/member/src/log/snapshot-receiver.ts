@@ -1,4 +1,4 @@
-import { requireFreeSpace } from "@quorate/mvcc/internal";
+import { requireFreeSpace } from "@quorate/mvcc";
 import type { Clock, FileSystem } from "@quorate/platform";
 import { decodeMessage, type MemberId, type SnapshotMessage } from "@quorate/raft";
 import { SnapshotWriter } from "@quorate/wal";

@@ -2,8 +2,7 @@
  * The file `member/generation` has a member's {@link Generation}. A cluster that was never
  * recovered has none.
  */
-import { type FileSystem, parseFields, toFields } from "@quorate/platform";
-import { readText, replaceFile } from "@quorate/platform/internal";
+import { type FileSystem, parseFields, readText, replaceFile, toFields } from "@quorate/platform";
 import type { Generation } from "./report.ts";
 
 /** Reads the generation of a data directory, or of one of its folders with earlier data. */

@@ -1,6 +1,5 @@
 /** Quantifies the writes that one side of a recovery has beyond the data that are kept. */
-import { decodeStored, keyFromBytes, mainOf, type MvccStore } from "@quorate/mvcc";
-import { revisionKey } from "@quorate/mvcc/internal";
+import { decodeStored, keyFromBytes, mainOf, type MvccStore, revisionKey } from "@quorate/mvcc";
 import { TermHistory } from "../consensus/term-history.ts";
 import type { ChangedPrefix, DataReport } from "./report.ts";
 import type { Holder, Side } from "./rivals.ts";

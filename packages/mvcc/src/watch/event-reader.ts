@@ -1,4 +1,4 @@
-import type { Memory } from "@quorate/platform/internal";
+import type { Memory } from "@quorate/platform";
 import type { Backend } from "../backend/backend.ts";
 import { HistoryCheck } from "../history-check.ts";
 import { copyBorrowed } from "../borrowed.ts";

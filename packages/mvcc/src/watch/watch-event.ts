@@ -1,5 +1,5 @@
 import { varintSize, writeVarint } from "@quorate/encoding";
-import type { Memory } from "@quorate/platform/internal";
+import type { Memory } from "@quorate/platform";
 import { encodeDeletedKeyValue } from "../key-value.ts";
 import type { Key } from "../key.ts";
 

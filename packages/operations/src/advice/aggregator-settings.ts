@@ -1,5 +1,5 @@
 import type { PlanOptions } from "@quorate/planner";
-import { reasonOf } from "../io/index.ts";
+import { reasonOf } from "../io/files.ts";
 
 /** The settings that decide what the aggregator sends. */
 export interface AggregatorSettings extends PlanOptions {

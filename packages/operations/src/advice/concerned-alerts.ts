@@ -1,8 +1,13 @@
-import { admitsName, namesOf, type PlacedExpression, type Use } from "@quorate/rule-tools";
-import { DelayCheck } from "@quorate/rule-tools/internal";
+import {
+  admitsName,
+  DelayCheck,
+  namesOf,
+  type PlacedExpression,
+  type Use,
+} from "@quorate/rule-tools";
 import { parseSelector } from "@quorate/rules";
 import type { CutOverEffect } from "../rules/cut-over-effects.ts";
-import { listed } from "../text/index.ts";
+import { listed } from "../text/listed.ts";
 
 /** Adds to each effect the alerts that read its metrics, directly or through recording rules. */
 export function withConcernedAlerts(

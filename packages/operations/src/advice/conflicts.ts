@@ -1,8 +1,7 @@
 /** Finds the dashboards, alerts and queries that stored rules break, and the rules that do it. */
-import type { PlacedExpression } from "@quorate/rule-tools";
-import { type Conflict, conflictsOf, type Harm } from "@quorate/rule-tools/internal";
+import { type Conflict, conflictsOf, type Harm, type PlacedExpression } from "@quorate/rule-tools";
 import { definitionsOf, type RuleDifference, type RuleSet, sameName } from "@quorate/rules";
-import type { ReaderTiming } from "../readers/index.ts";
+import type { ReaderTiming } from "../readers/timing.ts";
 import {
   advisedOffsetMillis,
   type BrokenReader,

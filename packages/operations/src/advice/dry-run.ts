@@ -8,8 +8,8 @@ import {
   type Prediction,
   type PredictOptions,
   type SeriesType,
+  typeOfName,
 } from "@quorate/planner";
-import { typeOfName } from "@quorate/planner/internal";
 import {
   EffectTally,
   ExpressionCheck,
@@ -29,8 +29,9 @@ import type { StoredRules } from "../rules/namespaces.ts";
 import { changedRuleSet, planFile } from "../rules/planned-change.ts";
 import type { RuleFile } from "../rules/rule-file.ts";
 import { type SeriesSources, type SeriesSummary, streamSeries } from "../series/stream-series.ts";
-import { withSetAside, withTiming } from "../readers/index.ts";
-import { expressionSource } from "../text/index.ts";
+import { withSetAside } from "../readers/set-aside.ts";
+import { withTiming } from "../readers/timing.ts";
+import { expressionSource } from "../text/expression-source.ts";
 import { AggregatedInputs } from "./aggregated-inputs.ts";
 import type { AggregatorSettings } from "./aggregator-settings.ts";
 import { withConcernedAlerts } from "./concerned-alerts.ts";

@@ -1,5 +1,4 @@
-import type { Matched, Prediction } from "@quorate/planner";
-import type { PassCause } from "@quorate/planner/internal";
+import type { Matched, PassCause, Prediction } from "@quorate/planner";
 import {
   prometheusMetric,
   resultLabels,

@@ -4,7 +4,8 @@
  */
 import { parseFields, toFields } from "@quorate/platform";
 import { ExpressionFinder } from "@quorate/rule-tools";
-import { OperationError, request } from "../io/index.ts";
+import { OperationError } from "../io/operation-error.ts";
+import { request } from "../io/http-request.ts";
 import { listOf } from "../series/prometheus-forms.ts";
 import { type RemoteSource, requestTo } from "../series/remote-source.ts";
 import { type FoundExpressions, type MayLack, unfetchedError } from "./read-expressions.ts";

@@ -1,7 +1,6 @@
 import { toFields } from "@quorate/platform";
-import type { PlacedExpression } from "@quorate/rule-tools";
-import { durationOf } from "@quorate/rule-tools/internal";
-import { OperationError } from "../io/index.ts";
+import { durationOf, type PlacedExpression } from "@quorate/rule-tools";
+import { OperationError } from "../io/operation-error.ts";
 import { listOf } from "../series/prometheus-forms.ts";
 import { ask, askIfAllowed, globalSettingsOf } from "../series/prometheus.ts";
 import type { RemoteSource } from "../series/remote-source.ts";

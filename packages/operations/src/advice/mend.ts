@@ -1,4 +1,4 @@
-import { rulesFileAuthor } from "@quorate/placement/internal";
+import { rulesFileAuthor } from "@quorate/placement";
 import type { RuleStore } from "@quorate/rule-store";
 import {
   allRules,
@@ -7,8 +7,8 @@ import {
   planChanges,
   type RuleDifference,
 } from "@quorate/rules";
-import { OperationError } from "../io/index.ts";
-import { foundOf, loadReaders } from "../readers/index.ts";
+import { OperationError } from "../io/operation-error.ts";
+import { foundOf, loadReaders } from "../readers/stored-readers.ts";
 import { changeOptionsOf, type ChangeRequest } from "../rules/cutover.ts";
 import { readStoredRules } from "../rules/namespaces.ts";
 import { checkVersion, type NamespaceVersion, versionOf } from "../rules/versions.ts";

@@ -1,7 +1,6 @@
-import type { Prediction } from "@quorate/planner";
-import type { PassCause } from "@quorate/planner/internal";
+import type { PassCause, Prediction } from "@quorate/planner";
 import type { Metric } from "@quorate/rules";
-import { firstOf } from "../text/index.ts";
+import { firstOf } from "../text/listed.ts";
 import type { DryRunWarning } from "./warning.ts";
 
 interface Tally {

@@ -14,10 +14,9 @@ import { unescape } from "node:querystring";
 import { createInterface } from "node:readline";
 import type { Readable } from "node:stream";
 import { parseFields, toFields } from "@quorate/platform";
-import type { PlacedExpression } from "@quorate/rule-tools";
-import { loggedPlace } from "@quorate/rule-tools/internal";
+import { loggedPlace, type PlacedExpression } from "@quorate/rule-tools";
 import { listingComment } from "../series/prometheus.ts";
-import { counted } from "../text/index.ts";
+import { counted } from "../text/counted.ts";
 
 const maxQueries = 200_000;
 const maxKinds = 4;

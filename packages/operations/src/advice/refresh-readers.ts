@@ -1,8 +1,8 @@
 import { resolve } from "node:path";
 import type { RuleStore } from "@quorate/rule-store";
-import { loggedPlace } from "@quorate/rule-tools/internal";
-import { OperationError } from "../io/index.ts";
-import { type ReaderSource, saveReaders } from "../readers/index.ts";
+import { loggedPlace } from "@quorate/rule-tools";
+import { OperationError } from "../io/operation-error.ts";
+import { type ReaderSource, saveReaders } from "../readers/stored-readers.ts";
 import type { RemoteSource } from "../series/remote-source.ts";
 import { publicUrl, readGrafana } from "./grafana.ts";
 import { readRuler } from "./loaded-rules.ts";

@@ -2,27 +2,25 @@
 import { predict, type Prediction } from "@quorate/planner";
 import {
   type Advice,
-  Readers,
-  SeriesTable,
-  type SuggestOptions,
-  suggestRules,
-} from "@quorate/rule-tools";
-import {
   type Drops,
   findDrops,
   loggedPlace,
   rawStream,
+  Readers,
+  SeriesTable,
   type Stream,
-} from "@quorate/rule-tools/internal";
+  type SuggestOptions,
+  suggestRules,
+} from "@quorate/rule-tools";
 import { allRules, definitionsOf, type Metric } from "@quorate/rules";
-import { OperationError } from "../io/index.ts";
-import { withSetAside } from "../readers/index.ts";
+import { OperationError } from "../io/operation-error.ts";
+import { withSetAside } from "../readers/set-aside.ts";
 import type { StoredRules } from "../rules/namespaces.ts";
 import { externalLabelsOf } from "../series/prometheus.ts";
 import type { RemoteSource } from "../series/remote-source.ts";
 import { comparisonReporter, type SeriesSources, streamSeries } from "../series/stream-series.ts";
 import type { AggregatorSettings } from "./aggregator-settings.ts";
-import { firstOf } from "../text/index.ts";
+import { firstOf } from "../text/listed.ts";
 import { loadedQueryOffset, loadedRules } from "./loaded-rules.ts";
 import type { FoundExpressions } from "./read-expressions.ts";
 import { compileStored } from "./rule-source.ts";

@@ -2,10 +2,11 @@ import {
   costliestMetrics,
   hasLabel,
   type MetricCost,
+  processLabel,
+  prometheusMetric,
   type Readers,
   SeriesTable,
 } from "@quorate/rule-tools";
-import { processLabel, prometheusMetric } from "@quorate/rule-tools/internal";
 import { formatSelector, parseSelector } from "@quorate/rules";
 import { comparisonReporter, type SeriesSources, streamSeries } from "../series/stream-series.ts";
 

@@ -2,15 +2,21 @@
  * Proves rules: runs their readers on raw and on aggregated data, and has the dry run judge the
  * rest.
  */
-import type { PlacedExpression } from "@quorate/rule-tools";
-import { type Allowance, ruleKeyOf, type Sides, weightOf } from "@quorate/rule-tools/internal";
-import { OperationError } from "../io/index.ts";
-import { withSetAside } from "../readers/index.ts";
+import {
+  type Allowance,
+  type PlacedExpression,
+  ruleKeyOf,
+  type Sides,
+  weightOf,
+} from "@quorate/rule-tools";
+import { OperationError } from "../io/operation-error.ts";
+import { withSetAside } from "../readers/set-aside.ts";
 import type { RuleFile } from "../rules/rule-file.ts";
 import { externalLabelsOf, globalSettingsOf } from "../series/prometheus.ts";
 import { paced, RangeQueries } from "../series/range-queries.ts";
 import type { RemoteSource } from "../series/remote-source.ts";
-import { firstOf, formatInstant } from "../text/index.ts";
+import { firstOf } from "../text/listed.ts";
+import { formatInstant } from "../text/instant.ts";
 import { loadedRules } from "./loaded-rules.ts";
 import { type Census, type Servers, sumOf, takeCensus } from "./proof/census.ts";
 import { Judge, notRun, type Outcome, type RawSettings } from "./proof/judge.ts";

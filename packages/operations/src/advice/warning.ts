@@ -1,4 +1,4 @@
-import type { PassCause } from "@quorate/planner/internal";
+import type { PassCause } from "@quorate/planner";
 
 /** A result of a dry run that is probably not what the author of the rules meant. */
 export interface DryRunWarning {

@@ -1,4 +1,4 @@
-import type { AggregatorStatus, PoolStatus } from "@quorate/placement/internal";
+import type { AggregatorStatus, PoolStatus } from "@quorate/placement";
 
 /** What the pools of all budgets use, in all shard sets together. */
 export interface BudgetUsage {

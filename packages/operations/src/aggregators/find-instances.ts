@@ -1,6 +1,5 @@
 import type { CallOptions, Client } from "@quorate/client";
-import { PlacementStore } from "@quorate/placement";
-import { workerShardSets, workersOf, presencePrefix } from "@quorate/placement/internal";
+import { PlacementStore, presencePrefix, workerShardSets, workersOf } from "@quorate/placement";
 import { parseFields } from "@quorate/platform";
 import { parseHttpUrl } from "@quorate/program";
 

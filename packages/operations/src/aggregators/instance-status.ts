@@ -1,6 +1,10 @@
 import type { Client } from "@quorate/client";
-import { createTicket, PlacementStore, shardSetPrefix } from "@quorate/placement";
-import type { AggregatorStatus } from "@quorate/placement/internal";
+import {
+  type AggregatorStatus,
+  createTicket,
+  PlacementStore,
+  shardSetPrefix,
+} from "@quorate/placement";
 import { parseFields, redactUrl, toFields } from "@quorate/platform";
 import { OperationError } from "../io/operation-error.ts";
 import {

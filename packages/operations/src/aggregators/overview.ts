@@ -1,4 +1,4 @@
-import type { AggregatorStatus } from "@quorate/placement/internal";
+import type { AggregatorStatus } from "@quorate/placement";
 import type { FoundInstances } from "./find-instances.ts";
 import {
   type InstanceAddress,

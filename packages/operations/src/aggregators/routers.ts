@@ -1,7 +1,6 @@
 /** The routers in front of the aggregators: where they run, and what they report. */
 import type { Client } from "@quorate/client";
-import { PlacementStore } from "@quorate/placement";
-import { routerPrefix, type RouterStatus } from "@quorate/placement/internal";
+import { PlacementStore, routerPrefix, type RouterStatus } from "@quorate/placement";
 import { parseFields, redactUrl, toFields } from "@quorate/platform";
 import {
   callOptionsOf,

@@ -1,12 +1,12 @@
-import { standsFor } from "@quorate/api/internal";
+import { standsFor } from "@quorate/api";
 import type { Client } from "@quorate/client";
-import { createTicket } from "@quorate/placement";
 import {
   countsPrefix,
+  createTicket,
   type Explosion,
   isSeriesCounts,
   type SeriesCounts,
-} from "@quorate/placement/internal";
+} from "@quorate/placement";
 import { parseFields, redactUrl } from "@quorate/platform";
 import { OperationError } from "../io/operation-error.ts";
 import {

@@ -4,6 +4,7 @@
  * child has a low priority, a heap limit and a deadline, and can fail alone.
  */
 import { fork } from "node:child_process";
+import { builtFile } from "@quorate/platform";
 import { constants, setPriority } from "node:os";
 import { type Call, HttpError, readBody } from "@quorate/http";
 import type { PlanOptions } from "@quorate/planner";
@@ -96,10 +97,9 @@ export class DryRunner {
 }
 
 async function runChild(job: DryRunJob, signal: AbortSignal): Promise<DryRunReply> {
-  const { dryRunProgram } = await import("@quorate/operations/child");
   const { heapMebibytes, seconds } = dryRunLimits;
   signal.throwIfAborted();
-  const child = fork(dryRunProgram, {
+  const child = fork(builtFile("dry-run.js"), {
     execArgv: [`--max-old-space-size=${heapMebibytes}`],
     // The server's environment may hold passwords, and NODE_OPTIONS that are meant for the server.
     env: {},

@@ -1,27 +1,20 @@
 /** What each endpoint of the HTTP API accepts, does and returns. */
 import { type Call, HttpError } from "@quorate/http";
 import { parseFields } from "@quorate/platform";
-import type { RuleStore } from "@quorate/rule-store";
-import { inSlice, maxYamlBytes, readDocument } from "@quorate/rule-store/internal";
+import { inSlice, maxYamlBytes, readDocument, type RuleStore } from "@quorate/rule-store";
 import { definitionsOf, formatRules } from "@quorate/rules";
 import { z } from "zod";
-import {
-  applyFile,
-  changedRules,
-  type ChangeRequest,
-  cutOverEffectsOnAlerts,
-  diffVersions,
-  findNamespace,
-  listNamespaces,
-  planRollback,
-  readStoredRules,
-  rollBack,
-  ruleHistory,
-  ruleText,
-  validationOf,
-  versionOf,
-  withAutomaticRules,
-} from "../rules/index.ts";
+import { applyFile } from "../rules/apply.ts";
+import { changedRules, diffVersions } from "../rules/diff.ts";
+import type { ChangeRequest } from "../rules/cutover.ts";
+import { cutOverEffectsOnAlerts } from "../rules/broken-readers.ts";
+import { findNamespace, listNamespaces, readStoredRules } from "../rules/namespaces.ts";
+import { planRollback, rollBack } from "../rules/rollback.ts";
+import { ruleHistory } from "../rules/history.ts";
+import { ruleText } from "../rules/rule-text.ts";
+import { validationOf } from "../rules/rule-file.ts";
+import { versionOf } from "../rules/versions.ts";
+import { withAutomaticRules } from "../rules/automatic-rules.ts";
 import { checkCutover } from "../rules/cutover.ts";
 import {
   type CheckedRuleFile,
@@ -30,7 +23,7 @@ import {
   validFileOf,
 } from "../rules/rule-file.ts";
 import type { SideEffect } from "../rules/side-effects.ts";
-import { instantForms, parseInstant } from "../text/index.ts";
+import { instantForms, parseInstant } from "../text/instant.ts";
 import { dryRunLimits, type DryRunner } from "./dry-runner.ts";
 import type { EndpointId } from "./endpoints.ts";
 import * as schemas from "./schemas.ts";

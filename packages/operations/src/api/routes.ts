@@ -1,7 +1,6 @@
 import { anyone, respondWithJson, route, type RouteTable, storeUser } from "@quorate/http";
 import type { PlanOptions } from "@quorate/planner";
-import type { RuleStore, SimpleAuth } from "@quorate/rule-store";
-import { authorize } from "@quorate/rule-store/internal";
+import { authorize, type RuleStore, type SimpleAuth } from "@quorate/rule-store";
 import { DryRunner } from "./dry-runner.ts";
 import { apiRoot, endpoints } from "./endpoints.ts";
 import { bodyOf, toHttpError } from "./errors.ts";

@@ -2,7 +2,7 @@
  * The bodies of the HTTP API. Each schema is annotated with the type of its operation, so the
  * compiler notices when the OpenAPI description lacks a field.
  */
-import { passCauses } from "@quorate/planner/internal";
+import { passCauses } from "@quorate/planner";
 import { HttpError } from "@quorate/http";
 import { z } from "zod";
 import type { DryRunResult } from "../advice/dry-run.ts";

@@ -6,7 +6,7 @@
  * from anonymous callers. Programs show only the numbers and switches among their settings.
  */
 import type { Client } from "@quorate/client";
-import { redactStatus } from "@quorate/placement/internal";
+import { redactStatus } from "@quorate/placement";
 import { parseFields, redactUrls } from "@quorate/platform";
 import { versionText } from "@quorate/program";
 import { failureReason, type RequestOptions, requestPath } from "../io/remote-calls.ts";

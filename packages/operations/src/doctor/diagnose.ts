@@ -1,6 +1,6 @@
 import type { Client } from "@quorate/client";
 import { toleranceOfMembers } from "../members/member-tolerance.ts";
-import { oneLine } from "../text/index.ts";
+import { oneLine } from "../text/untrusted.ts";
 import { checkAgents } from "./checks/agents.ts";
 import { checkAggregators } from "./checks/aggregators.ts";
 import { checkApplications } from "./checks/applications.ts";

@@ -2,7 +2,7 @@
  * The checks write commands for a host with systemd. This rewrites them for the place where the
  * doctor runs.
  */
-import { shellWord } from "../text/index.ts";
+import { shellWord } from "../text/untrusted.ts";
 import type { Facts } from "./facts/gather.ts";
 
 /** The command that recovers a cluster, for whoever has root's certificate. */

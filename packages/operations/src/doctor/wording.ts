@@ -1,5 +1,5 @@
 import type { MemberFacts } from "../members/member-facts.ts";
-import { formatInstant } from "../text/index.ts";
+import { formatInstant } from "../text/instant.ts";
 
 const maxListed = 10;
 

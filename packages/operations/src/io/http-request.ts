@@ -3,7 +3,7 @@ import { pipeline, Readable } from "node:stream";
 import { StringDecoder } from "node:string_decoder";
 import type { ConnectionOptions } from "node:tls";
 import { createGunzip } from "node:zlib";
-import * as client from "@quorate/http/client";
+import * as client from "@quorate/http";
 import { softwareVersion } from "@quorate/program";
 import { OperationError } from "./operation-error.ts";
 

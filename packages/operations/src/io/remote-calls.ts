@@ -2,7 +2,7 @@
 import { setMaxListeners } from "node:events";
 import type { ConnectionOptions } from "node:tls";
 import type { CallOptions, Client, MemberCallOptions } from "@quorate/client";
-import { LateError } from "@quorate/http/client";
+import { LateError } from "@quorate/http";
 import { codeOf, messageOf, redactUrls } from "@quorate/platform";
 import { type HttpRequest, request } from "./http-request.ts";
 

@@ -1,4 +1,4 @@
-import { shellWord } from "../text/index.ts";
+import { shellWord } from "../text/untrusted.ts";
 
 /** A member's name, and its ID in hexadecimal. */
 interface Named {

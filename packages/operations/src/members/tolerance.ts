@@ -1,5 +1,5 @@
 /** Fault tolerance: how many more members may fail before the cluster loses its quorum. */
-import { counted } from "../text/index.ts";
+import { counted } from "../text/counted.ts";
 
 /**
  * A member that lags by more entries does not count as working. etcd rejects requests at the same

@@ -5,21 +5,19 @@
  */
 import { predict, type Prediction } from "@quorate/planner";
 import {
+  admitsName,
   EffectTally,
   ExpressionCheck,
   type ExpressionReport,
-  type PlacedExpression,
-  Readers,
-} from "@quorate/rule-tools";
-import {
-  admitsName,
   maySelect,
   namesOf,
   offsetFor,
+  type PlacedExpression,
   readerNameOf,
+  Readers,
   seriesMatching,
   waiverTexts,
-} from "@quorate/rule-tools/internal";
+} from "@quorate/rule-tools";
 import {
   CompiledRules,
   diffRules,

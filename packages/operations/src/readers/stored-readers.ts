@@ -6,7 +6,7 @@
  * namespace begins with `@`. A value is JSON compressed with Brotli; fields are only added. A large
  * source keeps its expressions in further keys: see `source-parts.ts`.
  */
-import { releasedWords, standsFor } from "@quorate/api/internal";
+import { releasedWords, standsFor } from "@quorate/api";
 import { type CallOptions, type Client, compare, op } from "@quorate/client";
 import { redactUrls, toFields } from "@quorate/platform";
 import { m3Keys, type RuleStore } from "@quorate/rule-store";

@@ -9,7 +9,7 @@ import {
   seriesMatching,
   type Use,
   otherLabel,
-} from "@quorate/rule-tools/internal";
+} from "@quorate/rule-tools";
 import {
   type AggregationDefinition,
   defaultNamespace,

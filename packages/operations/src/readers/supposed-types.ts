@@ -2,9 +2,8 @@
  * Supposes the types that senders declare, for a check that has no metadata. Supposing none would
  * let every series pass through, and so hide the harm. A rule's own `type` overrides them.
  */
-import type { Readers } from "@quorate/rule-tools";
-import { namesOf } from "@quorate/rule-tools/internal";
-import { typeOfName } from "@quorate/rules/internal";
+import { namesOf, type Readers } from "@quorate/rule-tools";
+import { typeOfName } from "@quorate/rules";
 import { kindOfName } from "@quorate/samples";
 import { alternativesOf, type SupposedInput } from "./supposed-inputs.ts";
 

@@ -2,10 +2,9 @@
  * Makes the stored rules equal to those of a file, in two steps so that a caller can show the plan
  * first.
  */
-import type { RuleStore, StoredRuleSet } from "@quorate/rule-store";
-import { inSlice } from "@quorate/rule-store/internal";
+import { inSlice, type RuleStore, type StoredRuleSet } from "@quorate/rule-store";
 import { allRules, definitionsOf, mergeRules, planChanges } from "@quorate/rules";
-import type { ReaderTiming } from "../readers/index.ts";
+import type { ReaderTiming } from "../readers/timing.ts";
 import { cutOverEffectsOnAlerts } from "./broken-readers.ts";
 import type { CutOverEffect } from "./cut-over-effects.ts";
 import { changeOptionsOf, type ChangeRequest, toMillis } from "./cutover.ts";

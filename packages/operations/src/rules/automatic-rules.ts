@@ -2,7 +2,7 @@
  * Keeps what aggregators have written against explosions when a file is applied that does not know
  * of it. Otherwise the next deployment of the operator's rules would bring the explosion back.
  */
-import { automaticAuthor } from "@quorate/placement/internal";
+import { automaticAuthor } from "@quorate/placement";
 import type { RuleStore } from "@quorate/rule-store";
 import {
   type AggregationDefinition,

@@ -7,8 +7,9 @@ import type { PlacedExpression } from "@quorate/rule-tools";
 import type { RuleDifference } from "@quorate/rules";
 import type { Conflict, ConflictFinder } from "../advice/conflicts.ts";
 import type { FoundExpressions } from "../advice/read-expressions.ts";
-import { foundOf, loadReaders } from "../readers/index.ts";
-import { expressionSource, listed } from "../text/index.ts";
+import { foundOf, loadReaders } from "../readers/stored-readers.ts";
+import { expressionSource } from "../text/expression-source.ts";
+import { listed } from "../text/listed.ts";
 import { type CutOverEffect, cutOverEffects } from "./cut-over-effects.ts";
 
 /**

@@ -9,7 +9,7 @@ import {
   type RuleDifference,
   sameName,
 } from "@quorate/rules";
-import { listed } from "../text/index.ts";
+import { listed } from "../text/listed.ts";
 
 /** An error of queries at a cut-over, which the aggregator cannot prevent. */
 export interface CutOverEffect {

@@ -1,8 +1,8 @@
 /** Decides when a change of rules takes effect. */
 import type { ChangeOptions, RuleStore } from "@quorate/rule-store";
 import { allRules, type RuleSet } from "@quorate/rules";
-import { OperationError } from "../io/index.ts";
-import { formatInstant } from "../text/index.ts";
+import { OperationError } from "../io/operation-error.ts";
+import { formatInstant } from "../text/instant.ts";
 
 /** Who changes rules, why, and when the change takes effect. */
 export interface ChangeRequest {

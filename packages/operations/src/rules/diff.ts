@@ -1,5 +1,4 @@
-import type { RuleStore } from "@quorate/rule-store";
-import { inSlice } from "@quorate/rule-store/internal";
+import { inSlice, type RuleStore } from "@quorate/rule-store";
 import { definitionsOf, diffRules, type RuleDifference } from "@quorate/rules";
 import { describeRule } from "./describe-rule.ts";
 import { findNamespace } from "./namespaces.ts";

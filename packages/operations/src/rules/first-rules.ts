@@ -2,8 +2,7 @@
  * Dates the first rules of a store back, so that an aggregator which starts right afterwards passes
  * none of their inputs through.
  */
-import { PlacementStore } from "@quorate/placement";
-import { presencePrefix } from "@quorate/placement/internal";
+import { PlacementStore, presencePrefix } from "@quorate/placement";
 import { type RuleStore, RuleStoreError } from "@quorate/rule-store";
 import { allRules, type RuleSet } from "@quorate/rules";
 import { isDenied } from "./broken-readers.ts";

@@ -1,6 +1,6 @@
 import type { RuleStore } from "@quorate/rule-store";
 import type { RuleHistoryEntry, RuleKind } from "@quorate/rules";
-import { OperationError } from "../io/index.ts";
+import { OperationError } from "../io/operation-error.ts";
 import { toMillis } from "./cutover.ts";
 
 /** One change of a namespace. */

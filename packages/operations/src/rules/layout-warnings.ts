@@ -1,7 +1,7 @@
 /** Warns of a receiver that is also a sender. */
-import type { LayoutStatus, LoopStatus } from "@quorate/placement/internal";
+import type { LayoutStatus, LoopStatus } from "@quorate/placement";
 import { type AggregationDefinition, sameName } from "@quorate/rules";
-import { listed } from "../text/index.ts";
+import { listed } from "../text/listed.ts";
 
 /**
  * Returns one warning, with its remedy, for each fault that an aggregator's layout has under these

@@ -5,10 +5,13 @@
 import { hash } from "node:crypto";
 import { type RuleStore, RuleStoreError } from "@quorate/rule-store";
 import { definitionsOf, formatRules, type RuleDocument, type RuleSet } from "@quorate/rules";
-import { OperationError } from "../io/index.ts";
-import { foundOf, loadReaders, type ReaderTiming, withTiming } from "../readers/index.ts";
+import { OperationError } from "../io/operation-error.ts";
+import { foundOf, loadReaders } from "../readers/stored-readers.ts";
+import { type ReaderTiming, withTiming } from "../readers/timing.ts";
 import type { BrokenReader, RulesByNamespace } from "../readers/reader-check.ts";
-import { counted, expressionSource, oneLine, shellWord } from "../text/index.ts";
+import { counted } from "../text/counted.ts";
+import { expressionSource } from "../text/expression-source.ts";
+import { oneLine, shellWord } from "../text/untrusted.ts";
 import { isDenied } from "./broken-readers.ts";
 import { findNamespace } from "./namespaces.ts";
 import type { SideEffect } from "./side-effects.ts";

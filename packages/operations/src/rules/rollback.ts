@@ -4,7 +4,7 @@
  */
 import type { RuleStore, StoredRuleSet } from "@quorate/rule-store";
 import { definitionsOf, diffRules, type RuleDifference } from "@quorate/rules";
-import { OperationError } from "../io/index.ts";
+import { OperationError } from "../io/operation-error.ts";
 import { changeOptionsOf, type ChangeRequest } from "./cutover.ts";
 import { brokenReaderEffects, refuseBreaking } from "./refusal.ts";
 import type { SideEffect } from "./side-effects.ts";

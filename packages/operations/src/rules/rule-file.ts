@@ -12,7 +12,7 @@ import {
   type RuleDocument,
   type RuleProblem,
 } from "@quorate/rules";
-import { OperationError } from "../io/index.ts";
+import { OperationError } from "../io/operation-error.ts";
 
 /** The rules that a file has for one namespace. */
 export interface RuleFile {

@@ -1,8 +1,12 @@
 /** Finds the effects of a change beyond the rules that it names. */
 import { ServerError } from "@quorate/client";
 import { messageOf } from "@quorate/platform";
-import { NamespaceNotFoundError, type RuleStore, RuleStoreError } from "@quorate/rule-store";
-import { inSlice } from "@quorate/rule-store/internal";
+import {
+  inSlice,
+  NamespaceNotFoundError,
+  type RuleStore,
+  RuleStoreError,
+} from "@quorate/rule-store";
 import {
   allRules,
   defaultNamespace,
@@ -15,7 +19,7 @@ import {
   validateBesideDefault,
   validateRules,
 } from "@quorate/rules";
-import { listed } from "../text/index.ts";
+import { listed } from "../text/listed.ts";
 import { definitionsAfter, type PlannedChange } from "./planned-change.ts";
 
 /** An effect of a change that its author may not expect. */

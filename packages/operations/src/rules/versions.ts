@@ -1,5 +1,5 @@
 import type { StoredRuleSet } from "@quorate/rule-store";
-import { OperationError } from "../io/index.ts";
+import { OperationError } from "../io/operation-error.ts";
 import { toMillis } from "./cutover.ts";
 
 /** A version of a namespace, and when its last change takes effect. */

@@ -1,6 +1,7 @@
-import { releasedWords } from "@quorate/api/internal";
+import { releasedWords } from "@quorate/api";
 import { messageOf, parseFields } from "@quorate/platform";
-import { openRequest, OperationError, readBody } from "../io/index.ts";
+import { openRequest, readBody } from "../io/http-request.ts";
+import { OperationError } from "../io/operation-error.ts";
 import { readSeriesText } from "./read-series.ts";
 import { type RemoteSource, requestTo } from "./remote-source.ts";
 import type { SeriesCollector } from "./series-collector.ts";

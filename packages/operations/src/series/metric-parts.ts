@@ -3,7 +3,7 @@
  * memory, at about 3 KiB a series, so a single query for such a metric would endanger it.
  */
 import { codeOf, toFields } from "@quorate/platform";
-import { literalPattern } from "@quorate/rule-tools/internal";
+import { literalPattern } from "@quorate/rule-tools";
 import type { LabelMatcher } from "@quorate/rules";
 import { listOf } from "./prometheus-forms.ts";
 

@@ -1,8 +1,9 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseFields, toFields } from "@quorate/platform";
-import type { Allowance, Curve } from "@quorate/rule-tools/internal";
+import type { Allowance, Curve } from "@quorate/rule-tools";
 import type { Tag } from "@quorate/rules";
-import { OperationError, request } from "../io/index.ts";
+import { OperationError } from "../io/operation-error.ts";
+import { request } from "../io/http-request.ts";
 import { listOf, selectorOfName } from "./prometheus-forms.ts";
 import { ask, checked, listingComment, statusOf, timeoutMillis } from "./prometheus.ts";
 import { type RemoteSource, requestTo } from "./remote-source.ts";

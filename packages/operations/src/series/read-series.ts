@@ -4,7 +4,8 @@ import { Readable } from "node:stream";
 import { encodingOf, toFields } from "@quorate/platform";
 import { MetricError, parseMetric } from "@quorate/rules";
 import type { StatedType } from "@quorate/samples";
-import { OperationError, reasonOf } from "../io/index.ts";
+import { OperationError } from "../io/operation-error.ts";
+import { reasonOf } from "../io/files.ts";
 import type { SeriesCollector } from "./series-collector.ts";
 
 /** A file, standard input, or a text in memory. */

@@ -1,9 +1,10 @@
 import { unescape } from "node:querystring";
 import type { ConnectionOptions } from "node:tls";
-import type { HttpResponse, Reach } from "@quorate/http/client";
+import type { HttpResponse, Reach } from "@quorate/http";
 import { parseFields } from "@quorate/platform";
 import { readFailure } from "../io/http-request.ts";
-import { type HttpRequest, OperationError, type OperationRemedy } from "../io/index.ts";
+import type { HttpRequest } from "../io/http-request.ts";
+import { OperationError, type OperationRemedy } from "../io/operation-error.ts";
 
 /** A server that has series, and how to sign in there. */
 export interface RemoteSource {

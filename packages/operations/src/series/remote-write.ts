@@ -14,7 +14,7 @@ import {
 import { anyone, createRouter, guardOf, HttpListener, route } from "@quorate/http";
 import { deferred, NodeTimers, within } from "@quorate/platform";
 import { prometheusMetric } from "@quorate/rules";
-import { listenOn } from "../io/index.ts";
+import { listenOn } from "../io/listen.ts";
 import type { SeriesCollector } from "./series-collector.ts";
 
 /** Where and for how long to receive series. */

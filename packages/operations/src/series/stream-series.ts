@@ -1,5 +1,5 @@
 import type { Cadence, FamilyTypes } from "@quorate/rule-tools";
-import { OperationError } from "../io/index.ts";
+import { OperationError } from "../io/operation-error.ts";
 import { readArrivals } from "./aggregator.ts";
 import { readPrometheus } from "./prometheus.ts";
 import { readSeries, type TextSource } from "./read-series.ts";

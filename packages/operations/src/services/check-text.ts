@@ -1,5 +1,5 @@
 import type { Check, Instance } from "@quorate/registry";
-import { oneLine } from "../text/index.ts";
+import { oneLine } from "../text/untrusted.ts";
 
 /** The checks of an instance and of its node that do not pass. */
 export function failingChecks({ node, checks }: Instance): readonly Check[] {

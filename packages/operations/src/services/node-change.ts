@@ -6,14 +6,12 @@ import {
   CatalogWriter,
   HistoryRecorder,
   type Instance,
-  type Maintenance,
-} from "@quorate/registry";
-import {
   isDenied,
   isProgram,
+  type Maintenance,
   setProgramMaintenance,
   updateRegistryCopies,
-} from "@quorate/registry/internal";
+} from "@quorate/registry";
 
 /**
  * Changes one node. Unless the node's agent runs, this also updates the health history, and the

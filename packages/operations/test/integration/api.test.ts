@@ -6,11 +6,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { connect, prefixEnd } from "@quorate/client";
 import { createRouter, HttpListener } from "@quorate/http";
-import { automaticAuthor } from "@quorate/placement/internal";
+import { automaticAuthor } from "@quorate/placement";
 import { RuleStore } from "@quorate/rule-store";
 import { z } from "zod";
 import { ClusterProcesses } from "../../../../test/support/cluster-processes.ts";
-import { aggregationRuleRoutes } from "../../src/api/index.ts";
+import { aggregationRuleRoutes } from "../../src/index.ts";
 import { applyFile } from "../../src/rules/apply.ts";
 import { parseNamespaceRules } from "../../src/rules/rule-file.ts";
 

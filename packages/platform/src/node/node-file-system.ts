@@ -1,3 +1,4 @@
+import { performance } from "node:perf_hooks";
 import * as fs from "node:fs";
 import { open, mkdir, readdir, rename, rm, stat, statfs, unlink } from "node:fs/promises";
 import type { FileHandle as NodeHandle } from "node:fs/promises";

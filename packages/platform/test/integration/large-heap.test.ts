@@ -7,7 +7,7 @@ test("beside a large heap, the space for new objects grows to a 24th of it", asy
     import { setImmediate as turn, setTimeout as pause } from "node:timers/promises";
     import { getHeapSpaceStatistics } from "node:v8";
     import { tuneV8 } from "@quorate/platform";
-    import { startWithSmallHeap } from "@quorate/platform/internal";
+    import { startWithSmallHeap } from "@quorate/platform";
     tuneV8(32 * 2 ** 20);
     startWithSmallHeap(8 * 2 ** 20)();
     const large = Array.from({ length: 120 }, () => Array(1_000_000).fill(0));

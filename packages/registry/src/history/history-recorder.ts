@@ -6,8 +6,7 @@
  * so a flapping check adds little to the store's revisions.
  */
 import { type Client, compare, op } from "@quorate/client";
-import { sleep, within } from "@quorate/platform";
-import { FailureLog } from "@quorate/platform/internal";
+import { FailureLog, sleep, within } from "@quorate/platform";
 import { isDenied } from "../errors.ts";
 import { wholeInstance } from "../states.ts";
 import type { Check, Instance, Node } from "../views.ts";

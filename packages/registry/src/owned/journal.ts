@@ -10,8 +10,14 @@
  * Changes that come together share a sync. The file is rewritten when most of it is outdated, and
  * after any failure, since nobody knows what a failed write has left.
  */
-import { type Deferred, deferred, type FileHandle, type FileSystem } from "@quorate/platform";
-import { readText, replaceFile } from "@quorate/platform/internal";
+import {
+  type Deferred,
+  deferred,
+  type FileHandle,
+  type FileSystem,
+  readText,
+  replaceFile,
+} from "@quorate/platform";
 
 const format = 1;
 /** A smaller file is never rewritten for its size. */

@@ -1,6 +1,5 @@
 import { dirname } from "node:path";
-import type { FileSystem, Random } from "@quorate/platform";
-import { readText, replaceFile } from "@quorate/platform/internal";
+import { type FileSystem, type Random, readText, replaceFile } from "@quorate/platform";
 import { Journal } from "./journal.ts";
 
 /** An agent's data directory, locked: the files `lock`, `node-id` and `registrations`. */

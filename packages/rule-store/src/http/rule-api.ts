@@ -4,7 +4,9 @@ import { hostname } from "node:os";
 import { EtcdError } from "@quorate/client";
 import {
   anyone,
+  createApp,
   type GuardOptions,
+  healthRoutes,
   HttpError,
   readJson,
   respondWithJson,
@@ -12,10 +14,8 @@ import {
   type Router,
   type RouteTable,
   storeUser,
-  healthRoutes,
 } from "@quorate/http";
 import { RuleChangeError, RuleDocumentError, type RuleSet } from "@quorate/rules";
-import { createApp } from "@quorate/http/express";
 
 import {
   InvalidRulesError,

@@ -15,12 +15,12 @@
  * A selector that selects nothing is checked against hypothetical series: see `supposed-series.ts`.
  */
 import {
-  overflowLabel,
   type AggregationDefinition,
   type LabelMatcher,
   type Metric,
+  overflowLabel,
+  routeOf,
 } from "@quorate/rules";
-import { routeOf } from "@quorate/rules/internal";
 import { type DelayCheck, describeDelay, type ExpressionDelay } from "../delay/delay-check.ts";
 import { rawStream, type Stream } from "../delay/result-age.ts";
 import type { Effect, Sent, SentResult } from "../effect.ts";

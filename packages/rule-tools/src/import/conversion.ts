@@ -1,14 +1,15 @@
 import {
   type AggregationDefinition,
   type MappingDefinition,
+  needsType,
   parseRules,
   parseSelector,
   type RollupDefinition,
   RuleDocumentError,
   RuleTextError,
+  typeOfName,
   validateRules,
 } from "@quorate/rules";
-import { needsType, typeOfName } from "@quorate/rules/internal";
 
 /**
  * A note for the user about an import: a rule that was not converted, or a caveat about one that

@@ -16,8 +16,8 @@ import {
   type LabelMatcher,
   parseRules,
   sameName,
+  usualReplicaLabels,
 } from "@quorate/rules";
-import { usualReplicaLabels } from "@quorate/rules/internal";
 import { hasLabel } from "../expressions/label-set.ts";
 import {
   type Cadence,

@@ -2,8 +2,7 @@
  * Splits a metric by the values of one label, so that some of its series do not decide for all
  * others. The last part excludes the others by name, and so also gets the values that appear later.
  */
-import { LabelMatcher } from "@quorate/rules";
-import { routeOf } from "@quorate/rules/internal";
+import { LabelMatcher, routeOf } from "@quorate/rules";
 import { afterFolding } from "../expressions/folding.ts";
 import type { Cadence } from "../expressions/replacement.ts";
 import { negationOf, type Use } from "../expressions/uses.ts";

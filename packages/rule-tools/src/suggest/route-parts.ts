@@ -3,8 +3,7 @@
  * The last part has all other values, also those that appear later, and keeps them.
  */
 import { compareUtf8 } from "@quorate/encoding";
-import { LabelMatcher } from "@quorate/rules";
-import { patternOfRoutes, routeOf } from "@quorate/rules/internal";
+import { LabelMatcher, patternOfRoutes, routeOf } from "@quorate/rules";
 import { negationOf } from "../expressions/uses.ts";
 import type { SuggestOptions } from "./advice.ts";
 import type { Advised } from "./blockers.ts";

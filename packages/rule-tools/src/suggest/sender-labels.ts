@@ -1,5 +1,5 @@
 /** The labels that say which scraper has sent a series, and not what the series measures. */
-import { usualReplicaLabels } from "@quorate/rules/internal";
+import { usualReplicaLabels } from "@quorate/rules";
 import type { SuggestInput } from "./advice.ts";
 
 /**

@@ -1,6 +1,5 @@
 /** Takes a query apart by its syntax tree. The query must have no variables left. */
-import type { Tag } from "@quorate/rules";
-import { routeOf } from "@quorate/rules/internal";
+import { routeOf, type Tag } from "@quorate/rules";
 import { afterFolding } from "../expressions/folding.ts";
 import { hasLabel } from "../expressions/label-set.ts";
 import { childrenOf, type Syntax, type SyntaxNode } from "../expressions/syntax.ts";

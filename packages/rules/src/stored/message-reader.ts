@@ -1,4 +1,4 @@
-import { DecodeError, Reader, WireType } from "@quorate/encoding/internal";
+import { DecodeError, Reader, WireType } from "@quorate/encoding";
 import { StoredFormError } from "./stored-form-error.ts";
 import { decodeLatin1, decodeUtf8 } from "./utf8.ts";
 

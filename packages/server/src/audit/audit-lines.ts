@@ -1,7 +1,7 @@
 /** The lines of the audit log. `deploy/manual/security.md` shows one. */
 import { type Key, keyToBytes } from "@quorate/mvcc";
-import { keyText } from "@quorate/platform/internal";
-import type { KeyChange } from "@quorate/state-machine/internal";
+import { keyText } from "@quorate/platform";
+import type { KeyChange } from "@quorate/state-machine";
 
 /** Who made a request. Only the member that received it knows the last three. */
 export interface Author {

@@ -9,8 +9,12 @@
 import type { RpcCall } from "@quorate/grpc";
 import type { MemberProposal } from "@quorate/member";
 import { type Clock, systemReason } from "@quorate/platform";
-import type { AuthChange, StateMachine } from "@quorate/state-machine";
-import type { KeyChangeListener, RequestOrigin } from "@quorate/state-machine/internal";
+import type {
+  AuthChange,
+  KeyChangeListener,
+  RequestOrigin,
+  StateMachine,
+} from "@quorate/state-machine";
 import { browserOf } from "../console-process.ts";
 import type { NodeRuntime } from "../node/node-runtime.ts";
 import { AuditFile } from "./audit-file.ts";

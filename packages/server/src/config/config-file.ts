@@ -1,4 +1,4 @@
-import { type FileEntry, parseFile } from "@quorate/program/file";
+import { type FileEntry, parseFile } from "@quorate/program";
 import { flagsByName } from "./flags.ts";
 import { foreignFlags } from "./foreign-flags.ts";
 import { currentName, SettingsSource, suggest } from "./sources.ts";

@@ -1,4 +1,4 @@
-import { parseCollector } from "@quorate/program/internal";
+import { parseCollector } from "@quorate/program";
 import type { TextReader } from "./text-reader.ts";
 
 /** Where a member sends its spans, and which. */

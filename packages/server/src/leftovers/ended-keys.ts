@@ -2,8 +2,7 @@
  * Deletes Consul's keys that have ended with their session. Readers already see them as missing. A
  * key stays for its lock delay, because a contender learns of that delay from it.
  */
-import { decodeKeyValue } from "@quorate/api";
-import { kvRowKey, parseEntryHeader } from "@quorate/api/internal";
+import { decodeKeyValue, kvRowKey, parseEntryHeader } from "@quorate/api";
 import type { Member } from "@quorate/member";
 import { type Key, keyFromBytes, keyToBytes, prefixRangeEnd } from "@quorate/mvcc";
 import { anyAuthRevision } from "../services/auth/user-proposal.ts";

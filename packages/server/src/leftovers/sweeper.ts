@@ -2,8 +2,13 @@
  * The leader removes what Consul's sessions and tokens leave in a store with users. There an agent
  * has no right to keys or roles, and the token that had it may be gone.
  */
-import { AlarmType } from "@quorate/api";
-import { aclRootOf, agentPrefixOfUser, defaultAgentPrefix, kvRootOf } from "@quorate/api/internal";
+import {
+  aclRootOf,
+  agentPrefixOfUser,
+  AlarmType,
+  defaultAgentPrefix,
+  kvRootOf,
+} from "@quorate/api";
 import type { Member } from "@quorate/member";
 import { type Runtime, sleep } from "@quorate/platform";
 import { EndedKeys } from "./ended-keys.ts";

@@ -7,7 +7,7 @@
  * writes a grant's row before it uses the role. So rows go while nothing is pending, and a role
  * goes while it has no row.
  */
-import { aclKeys, aclNameOf, grantHashOfRole } from "@quorate/api/internal";
+import { aclKeys, aclNameOf, grantHashOfRole } from "@quorate/api";
 import type { Member } from "@quorate/member";
 import { type Key, keyToBytes, prefixRangeEnd } from "@quorate/mvcc";
 import { encodeAuthChange } from "@quorate/state-machine";

@@ -1,4 +1,4 @@
-import { type HistoryFacts, isHistoryGrowing } from "@quorate/api/internal";
+import { type HistoryFacts, isHistoryGrowing } from "@quorate/api";
 import type { Member } from "@quorate/member";
 import { type Runtime, sleep } from "@quorate/platform";
 import type { MemberOptions } from "../config/options.ts";

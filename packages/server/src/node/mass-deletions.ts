@@ -3,10 +3,9 @@ import {
   parseSettledDeletions,
   recentEventMillis,
   settledDeletionsKey,
-} from "@quorate/api/internal";
+} from "@quorate/api";
 import { decodeStored, type RangeDeletion } from "@quorate/mvcc";
-import type { Clock, FileSystem } from "@quorate/platform";
-import { readText, replaceFile } from "@quorate/platform/internal";
+import { type Clock, type FileSystem, readText, replaceFile } from "@quorate/platform";
 import type { StateMachine } from "@quorate/state-machine";
 import type { MemberInstruments } from "@quorate/telemetry";
 

@@ -1,6 +1,5 @@
-import type { Runtime } from "@quorate/platform";
-import type { Certificates } from "@quorate/platform/tls";
-import type { OtlpTracing } from "@quorate/telemetry/internal";
+import type { Certificates, Runtime } from "@quorate/platform";
+import type { OtlpTracing } from "@quorate/telemetry";
 import type { PeerSockets } from "../peer/peer-sockets.ts";
 import type { RecoveryHost } from "../recovery/recovery-host.ts";
 import type { NodeMetrics } from "./node-metrics.ts";

@@ -1,4 +1,4 @@
-import type { RefusedProgram } from "@quorate/api/internal";
+import type { RefusedProgram } from "@quorate/api";
 import type { Clock } from "@quorate/platform";
 import type { MemberInstruments } from "@quorate/telemetry";
 

@@ -10,8 +10,13 @@
  * response cannot be replayed.
  */
 import { createHmac, randomUUID, timingSafeEqual } from "node:crypto";
-import { FrameKind, urlShapeProblem } from "@quorate/member";
-import type { AskPeer, JoinRequest, JoinResponse } from "@quorate/member/internal";
+import {
+  type AskPeer,
+  FrameKind,
+  type JoinRequest,
+  type JoinResponse,
+  urlShapeProblem,
+} from "@quorate/member";
 import { type Fields, parseFields, type Timers, toFields } from "@quorate/platform";
 import { requestFrame } from "./conversation.ts";
 import { decodeRefusal, encodePayload, encodeRefusal, parseHex, toTexts } from "./handshake.ts";

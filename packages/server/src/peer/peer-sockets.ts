@@ -13,7 +13,7 @@ import {
   TlsAcceptor,
   type Caller,
   type Certificates,
-} from "@quorate/platform/tls";
+} from "@quorate/platform";
 import type { PeerReports } from "./peer-reports.ts";
 import { parsePeerUrl } from "./peer-url.ts";
 

@@ -2,7 +2,7 @@
  * Reads the reports and orders in the frames of `--join`. A field that is missing counts as 0,
  * empty or false.
  */
-import { type Order, type Report, standbyReasons } from "@quorate/member/internal";
+import { type Order, type Report, standbyReasons } from "@quorate/member";
 import { toFields } from "@quorate/platform";
 
 /** Reads an order; undefined if there is none. */

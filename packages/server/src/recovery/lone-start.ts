@@ -1,8 +1,7 @@
 /** The start-up checks that a member without `--join` runs instead of a `Recovery`. */
-import type { Member } from "@quorate/member";
-import { checkAgainstBackup, type Generation, readGeneration } from "@quorate/member/internal";
+import { checkAgainstBackup, type Generation, type Member, readGeneration } from "@quorate/member";
 import { type FileSystem, type Runtime, within } from "@quorate/platform";
-import { findNewestBackup } from "@quorate/snapshot/internal";
+import { findNewestBackup } from "@quorate/snapshot";
 import type { ServerOptions } from "../config/options.ts";
 
 /**

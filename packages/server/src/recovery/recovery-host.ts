@@ -4,8 +4,7 @@ import { createServer } from "node:http";
 import { basename, join, resolve } from "node:path";
 import { PortServer } from "@quorate/grpc";
 import { anyone, createRouter, type GuardOptions, type RouteTable } from "@quorate/http";
-import { openNodeStorage } from "@quorate/member";
-import { type Order, Recovery, recoverySocketName } from "@quorate/member/internal";
+import { openNodeStorage, type Order, Recovery, recoverySocketName } from "@quorate/member";
 import {
   type Logger,
   messageOf,
@@ -20,7 +19,7 @@ import {
   findNewestBackup,
   prepareRecovery,
   setAsideIfDamaged,
-} from "@quorate/snapshot/internal";
+} from "@quorate/snapshot";
 import type { JoinOptions } from "../config/join.ts";
 import type { ServerOptions } from "../config/options.ts";
 import { apiGuardsOf } from "../host-guard.ts";

@@ -7,7 +7,7 @@ import { rename, rm } from "node:fs/promises";
 import { pipeline } from "node:stream/promises";
 import { TLSSocket } from "node:tls";
 import { type Access, HttpError, respondWithJson, route, type RouteTable } from "@quorate/http";
-import type { Recovery, Wish } from "@quorate/member/internal";
+import type { Recovery, Wish } from "@quorate/member";
 import { messageOf } from "@quorate/platform";
 
 /**

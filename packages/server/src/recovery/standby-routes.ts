@@ -1,6 +1,6 @@
 /** What a process responds on its client and metrics ports while it runs no member. */
 import { anyone, respondWithText, route, type Route, type RouteTable } from "@quorate/http";
-import type { Recovery } from "@quorate/member/internal";
+import type { Recovery } from "@quorate/member";
 
 /** Makes the routes. The process counts as alive, since a restart would change nothing. */
 export function standbyRoutes(recovery: Pick<Recovery, "standby">): RouteTable {

@@ -5,8 +5,7 @@ import { memberQuarantined, type Method, type RangeRequest } from "@quorate/api"
 import type { RpcCall, RpcMethod, UnaryCall } from "@quorate/grpc";
 import { ListenedRead, type ReadListener, toProposal } from "@quorate/member";
 import { keyFromBytes } from "@quorate/mvcc";
-import { codeOf, messageOf } from "@quorate/platform";
-import { ReadTooLargeError } from "@quorate/platform/internal";
+import { codeOf, messageOf, ReadTooLargeError } from "@quorate/platform";
 import type { DecodedRequest, RequestOutcome, ResponseMessages } from "@quorate/state-machine";
 import { proposeAs } from "./auth/user-proposal.ts";
 import type { Identity } from "./auth/tokens.ts";

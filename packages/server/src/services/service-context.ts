@@ -1,8 +1,6 @@
-import type { ResponseHeaderInit } from "@quorate/api";
-import type { RefusedProgram } from "@quorate/api/internal";
+import type { RefusedProgram, ResponseHeaderInit } from "@quorate/api";
 import type { RpcCall } from "@quorate/grpc";
-import type { Member, MemberProposal } from "@quorate/member";
-import type { Generation } from "@quorate/member/internal";
+import type { Generation, Member, MemberProposal } from "@quorate/member";
 import type { FileSystem, Runtime } from "@quorate/platform";
 import type { Access } from "./auth/access.ts";
 import { HeaderEncoder } from "./header.ts";

@@ -13,8 +13,7 @@
  * own.
  */
 import type { RpcCall } from "@quorate/grpc";
-import type { Clock, Timers } from "@quorate/platform";
-import { shortListBytes } from "@quorate/platform/internal";
+import { type Clock, shortListBytes, type Timers } from "@quorate/platform";
 import { ClientQueues } from "./client-queues.ts";
 
 /** Work that is done in slices of a few milliseconds. */

@@ -6,7 +6,7 @@ import { DecodeError, toWireError, unmarshalFailure, type WireErrorCode } from "
 import { StatusCode, type RpcCall, type RpcStatus } from "@quorate/grpc";
 import type { ProposalFailure, ReadFailure } from "@quorate/member";
 import { MvccError, type MvccErrorCode } from "@quorate/mvcc";
-import { ReadTooLargeError } from "@quorate/platform/internal";
+import { ReadTooLargeError } from "@quorate/platform";
 import { StateMachineError, type StateMachineErrorCode } from "@quorate/state-machine";
 
 /** An error raised by a service itself, with its code on the wire. */

@@ -1,5 +1,5 @@
 import { spawn, type ChildProcess } from "node:child_process";
-import { fileURLToPath } from "node:url";
+import { builtFile } from "@quorate/platform";
 import type { ClusterLayout, HostCommand, HostResponse } from "./host-protocol.ts";
 
 /** Longer than any start or stop, also on a busy machine. */
@@ -18,9 +18,7 @@ export class Host {
   #failure: string | undefined;
 
   constructor() {
-    // The built file, also when this module runs from its source.
-    const program = fileURLToPath(new URL("../../dist/testing/host-main.js", import.meta.url));
-    const child = spawn(process.execPath, [program], {
+    const child = spawn(process.execPath, [builtFile("test-cluster-host.js")], {
       // In a process group of its own, it survives a kill of the test's group and can clean up.
       detached: true,
       windowsHide: true,

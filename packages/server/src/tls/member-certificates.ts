@@ -1,5 +1,4 @@
-import type { Logger } from "@quorate/platform";
-import { Certificates } from "@quorate/platform/tls";
+import { Certificates, type Logger } from "@quorate/platform";
 import type { NodeMetrics } from "../node/node-metrics.ts";
 import { makeSelfSigned } from "./self-signed.ts";
 import type { TlsSettings } from "./tls-settings.ts";

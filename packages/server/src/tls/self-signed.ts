@@ -12,7 +12,7 @@ import {
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { isIP } from "node:net";
 import { dirname } from "node:path";
-import { encodeDer, encodeObjectId } from "@quorate/platform/tls";
+import { encodeDer, encodeObjectId } from "@quorate/platform";
 
 /** What the certificate is for, and where it is kept. */
 export interface SelfSigned {

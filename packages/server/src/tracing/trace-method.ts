@@ -6,7 +6,7 @@ import {
   StatusCode,
   type UnaryCall,
 } from "@quorate/grpc";
-import { endSpan, startCallSpan, traceparentOf, type Tracing } from "@quorate/platform/tracing";
+import { endSpan, startCallSpan, traceparentOf, type Tracing } from "@quorate/platform";
 
 const codeNames = new Map(Object.entries(StatusCode).map(([name, code]) => [code, name]));
 

@@ -1,5 +1,11 @@
-import { type CapFeed, nameOfKey, overflowKeyOf, type Plan } from "@quorate/planner";
-import { familyKeyOf, familyNameOf } from "@quorate/planner/internal";
+import {
+  type CapFeed,
+  familyKeyOf,
+  familyNameOf,
+  nameOfKey,
+  overflowKeyOf,
+  type Plan,
+} from "@quorate/planner";
 import type { SeriesKey } from "@quorate/samples";
 import { hasGaps, isInGap } from "../gaps.ts";
 import type { Accumulator, Window } from "../kinds/accumulator.ts";

@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import { type Plan, type SeriesFeed } from "@quorate/planner";
-import { usualReplicaLabels } from "@quorate/rules/internal";
+import { usualReplicaLabels } from "@quorate/rules";
 import { decodeLabels, encodeLabels, type SeriesKey } from "@quorate/samples";
 import { type Cadence, noteInterval, seriesFlags } from "../../series/series-state.ts";
 import {

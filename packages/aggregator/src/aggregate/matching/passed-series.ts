@@ -1,4 +1,4 @@
-import type { PassCause, PassedDespite } from "@quorate/planner/internal";
+import type { PassCause, PassedDespite } from "@quorate/planner";
 import { mix } from "../../model/mix.ts";
 import { lookbackMillis } from "../counter.ts";
 import type { MetricTypes } from "./series-type.ts";

@@ -2,6 +2,7 @@ import { createHash } from "node:crypto";
 import { type Matched, matchSeries } from "@quorate/planner";
 import {
   type AggregationVersion,
+  CandidateIndex,
   type CompiledRules,
   type FilterClause,
   keepsLabel,
@@ -11,7 +12,6 @@ import {
   type Rollup,
   type Version,
 } from "@quorate/rules";
-import { CandidateIndex } from "@quorate/rules/internal";
 import { typeLabel } from "./series-type.ts";
 
 /**

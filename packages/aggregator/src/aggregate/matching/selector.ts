@@ -13,11 +13,11 @@ import {
   dropsSamples,
   labelledType,
   type Matched,
+  type PassedDespite,
   planFor,
   type PlanOptions,
   resultKeysOf,
 } from "@quorate/planner";
-import type { PassedDespite } from "@quorate/planner/internal";
 import { prometheusMetric } from "@quorate/rules";
 import { decodeLabels } from "@quorate/samples";
 import { viewOf, withRoom } from "../../series/interner.ts";

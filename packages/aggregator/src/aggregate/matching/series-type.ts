@@ -1,4 +1,4 @@
-import { typeOfName } from "@quorate/planner/internal";
+import { typeOfName } from "@quorate/planner";
 import { type FamilyMetadata, kindOfName } from "@quorate/samples";
 
 export { type SeriesType, seriesTypes, typeLabel } from "@quorate/planner";

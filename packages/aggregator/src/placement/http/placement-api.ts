@@ -1,6 +1,7 @@
 import { EtcdError } from "@quorate/client";
 import {
   type Call,
+  createApp,
   type GuardOptions,
   HttpError,
   type Method,
@@ -9,10 +10,9 @@ import {
   route,
   type Router,
   type RouteTable,
-  storeUser,
   type Schema,
+  storeUser,
 } from "@quorate/http";
-import { createApp } from "@quorate/http/express";
 
 import {
   addInstances,
@@ -88,7 +88,7 @@ const routes: readonly (readonly [Method, string, Handler])[] = [
  * ```ts
  * import { once } from "node:events";
  * import { createServer } from "node:http";
- * import { placementApi, PlacementStore } from "@quorate/aggregator/placement";
+ * import { placementApi, PlacementStore } from "@quorate/aggregator";
  * import { connect } from "@quorate/client";
  *
  * await using client = connect({ endpoints: "127.0.0.1:2379" });

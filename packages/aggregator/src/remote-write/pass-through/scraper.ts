@@ -3,7 +3,7 @@
  * replica is the elected one, they drop the whole request. So pass-through series share a request
  * only if they are from the same scraper.
  */
-import { usualReplicaLabels } from "@quorate/rules/internal";
+import { usualReplicaLabels } from "@quorate/rules";
 import { decodeLabels, type SeriesBatch, type SeriesKey, seriesLayout } from "@quorate/samples";
 import { viewOf } from "../../series/interner.ts";
 import { textOf } from "../../series/series-ref.ts";

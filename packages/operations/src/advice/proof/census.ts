@@ -1,5 +1,5 @@
 /** Counts the series of each metric on both servers, to find what has changed and what is large. */
-import { type Allowance, literalPattern, type Sides } from "@quorate/rule-tools/internal";
+import { type Allowance, literalPattern, type Sides } from "@quorate/rule-tools";
 import type { RangeQueries } from "../../series/range-queries.ts";
 
 /** The two servers that are compared. */

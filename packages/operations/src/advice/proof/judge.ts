@@ -1,5 +1,4 @@
 /** Runs one reader's expression on both servers, and compares the responses. */
-import type { PlacedExpression } from "@quorate/rule-tools";
 import {
   type Allowance,
   allowsFolding,
@@ -13,16 +12,16 @@ import {
   openSelectorsOf,
   type Operands,
   operandsOf,
+  type PlacedExpression,
   queryOf,
   type Sides,
   type Verdict,
   withChoices,
   withMatcher,
   withoutLabels,
-} from "@quorate/rule-tools/internal";
-import type { Tag } from "@quorate/rules";
-import { anyRoutePattern, patternOfRoutes, routeOf } from "@quorate/rules/internal";
-import { OperationError } from "../../io/index.ts";
+} from "@quorate/rule-tools";
+import { anyRoutePattern, patternOfRoutes, routeOf, type Tag } from "@quorate/rules";
+import { OperationError } from "../../io/operation-error.ts";
 import { refusalOf } from "../../series/range-queries.ts";
 import { probesOf, type Servers } from "./census.ts";
 import type { SizedQuery, Sizer } from "./sizer.ts";

@@ -1,16 +1,17 @@
 /** The distinct expressions among the readers, and the metrics that each reads. */
-import { analyzeExpression, type PlacedExpression } from "@quorate/rule-tools";
 import {
   admitsName,
+  analyzeExpression,
   mentions,
   namesOf,
+  type PlacedExpression,
   Policy,
   type Use,
   waiverOfWhole,
   waiverTexts,
   wordsOf,
-} from "@quorate/rule-tools/internal";
-import { expressionSource } from "../../text/index.ts";
+} from "@quorate/rule-tools";
+import { expressionSource } from "../../text/expression-source.ts";
 
 /** An expression, with all dashboards and rules that have it. */
 export interface Reader {

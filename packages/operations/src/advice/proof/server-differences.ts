@@ -1,5 +1,5 @@
 /** Finds the metrics whose series differ although no rule matches them, and the likely setting. */
-import type { Allowance } from "@quorate/rule-tools/internal";
+import type { Allowance } from "@quorate/rule-tools";
 import { refusalOf } from "../../series/range-queries.ts";
 import {
   type Census,

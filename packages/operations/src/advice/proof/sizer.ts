@@ -7,17 +7,17 @@
  * time. Counting loads all series too, so a query on a very large metric is first narrowed by the
  * index.
  */
-import { analyzeExpression } from "@quorate/rule-tools";
 import {
   admitsName,
   type Allowance,
+  analyzeExpression,
   type Curve,
   mentions,
   namesOf,
   narrowed,
   selectorsOf,
   wordsOf,
-} from "@quorate/rule-tools/internal";
+} from "@quorate/rule-tools";
 import { selectorOfName } from "../../series/prometheus-forms.ts";
 import { type RangeQueries, refusalOf } from "../../series/range-queries.ts";
 import { type Census, probesOf, sumOf } from "./census.ts";

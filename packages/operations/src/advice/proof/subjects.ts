@@ -1,12 +1,12 @@
 /** What is to be proved: the rules of a file, or else the metrics whose series differ. */
-import type { PlacedExpression } from "@quorate/rule-tools";
 import {
   admitsName,
   type Allowance,
   hasLabel,
   namesOf,
+  type PlacedExpression,
   type Use,
-} from "@quorate/rule-tools/internal";
+} from "@quorate/rule-tools";
 import { parseSelector } from "@quorate/rules";
 import type { RuleFile } from "../../rules/rule-file.ts";
 import { selectorOfName } from "../../series/prometheus-forms.ts";

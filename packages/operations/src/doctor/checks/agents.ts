@@ -1,5 +1,5 @@
 /** Turns the agents' own reports into findings. */
-import type { AgentProblemCode, AgentReport } from "@quorate/registry/internal";
+import type { AgentProblemCode, AgentReport } from "@quorate/registry";
 import type { Facts } from "../facts/gather.ts";
 import { type Finding, findingIfAny, step } from "../finding.ts";
 import { grantPermissions } from "./refusals.ts";

@@ -1,13 +1,14 @@
 /** Checks that aggregators run and that their results arrive. */
-import { standsFor } from "@quorate/api/internal";
+import { standsFor } from "@quorate/api";
 import {
   type AggregatorStatus,
   presencePrefix,
   workerShardSets,
   workersOf,
-} from "@quorate/placement/internal";
+} from "@quorate/placement";
 import { parseDuration } from "@quorate/platform";
-import { counted, shellWord } from "../../text/index.ts";
+import { counted } from "../../text/counted.ts";
+import { shellWord } from "../../text/untrusted.ts";
 import type { AggregatorFacts } from "../facts/aggregators.ts";
 import type { Facts } from "../facts/gather.ts";
 import { type Finding, step, findingIfAny } from "../finding.ts";

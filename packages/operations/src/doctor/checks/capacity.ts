@@ -1,5 +1,5 @@
 /** Checks that aggregators have room for more series. */
-import type { AggregatorStatus, CapacityStatus } from "@quorate/placement/internal";
+import type { AggregatorStatus, CapacityStatus } from "@quorate/placement";
 import { type Finding, findingIfAny, step } from "../finding.ts";
 
 /** The share of its capacity from which an instance may not survive a rollout. */

@@ -1,4 +1,5 @@
-import { counted, shellWord } from "../../text/index.ts";
+import { counted } from "../../text/counted.ts";
+import { shellWord } from "../../text/untrusted.ts";
 import type { Facts } from "../facts/gather.ts";
 import { type Finding, step, findingIfAny } from "../finding.ts";
 

@@ -1,4 +1,4 @@
-import { counted } from "../../text/index.ts";
+import { counted } from "../../text/counted.ts";
 import type { Facts } from "../facts/gather.ts";
 import type { Diagnosis, Unchecked } from "../finding.ts";
 import { nameOf } from "../wording.ts";

@@ -1,9 +1,11 @@
 /** Checks the store's data: alarms, space, deletions and backups. */
-import { isHistoryGrowing } from "@quorate/api/internal";
+import { isHistoryGrowing } from "@quorate/api";
 import type { MemberFacts } from "../../members/member-facts.ts";
 import { votersOf } from "../../members/member-tolerance.ts";
 import { replaceCommand } from "../../members/replace-command.ts";
-import { counted, sizeText, shellWord } from "../../text/index.ts";
+import { counted } from "../../text/counted.ts";
+import { sizeText } from "../../text/size.ts";
+import { shellWord } from "../../text/untrusted.ts";
 import type { DeletionFacts } from "../facts/deletions.ts";
 import type { Facts } from "../facts/gather.ts";
 import { type Finding, type Step, step, findingIfAny } from "../finding.ts";

@@ -1,5 +1,5 @@
 /** Checks the members' disks and clocks, and the certificates of all programs. */
-import { sizeText } from "../../text/index.ts";
+import { sizeText } from "../../text/size.ts";
 import type { Facts } from "../facts/gather.ts";
 import { type Finding, step, findingIfAny } from "../finding.ts";
 import { nameOf, roughDuration, timeOf } from "../wording.ts";

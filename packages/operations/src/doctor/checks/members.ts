@@ -3,7 +3,7 @@ import type { MemberFacts } from "../../members/member-facts.ts";
 import { toleranceOfMembers, votersOf } from "../../members/member-tolerance.ts";
 import { replaceCommand } from "../../members/replace-command.ts";
 import { maxLagEntries } from "../../members/tolerance.ts";
-import { counted } from "../../text/index.ts";
+import { counted } from "../../text/counted.ts";
 import type { Facts } from "../facts/gather.ts";
 import { type Finding, findingIfAny, type Step, step } from "../finding.ts";
 import { recoverCommand } from "../place.ts";

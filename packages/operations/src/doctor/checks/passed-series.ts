@@ -1,6 +1,6 @@
 /** Checks for series that rules match, but do not aggregate. */
-import type { AggregatorStatus, PassedStatus } from "@quorate/placement/internal";
-import type { PassCause } from "@quorate/planner/internal";
+import type { AggregatorStatus, PassedStatus } from "@quorate/placement";
+import type { PassCause } from "@quorate/planner";
 import { type Finding, findingIfAny, step } from "../finding.ts";
 
 const causes: Readonly<Record<PassCause, { why: string; remedy: string }>> = {

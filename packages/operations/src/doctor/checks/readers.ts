@@ -1,6 +1,6 @@
 import type { Conflict } from "../../advice/conflicts.ts";
 import { describeLoss, readerNames } from "../../rules/broken-readers.ts";
-import { shellWord } from "../../text/index.ts";
+import { shellWord } from "../../text/untrusted.ts";
 import type { Facts } from "../facts/gather.ts";
 import { type Finding, findingIfAny, step } from "../finding.ts";
 import { firstOf, roughDuration } from "../wording.ts";

@@ -1,7 +1,7 @@
 /**
  * Checks that the aggregator's replicas can replace each other, and that their totals are complete.
  */
-import type { AggregatorStatus } from "@quorate/placement/internal";
+import type { AggregatorStatus } from "@quorate/placement";
 import { type Finding, findingIfAny, step } from "../finding.ts";
 import { roughDuration, timeOf } from "../wording.ts";
 

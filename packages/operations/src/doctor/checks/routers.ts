@@ -1,7 +1,7 @@
 /** Checks that routers run, accept samples, and reach all replicas. */
-import { routerPrefix } from "@quorate/placement/internal";
+import { routerPrefix } from "@quorate/placement";
 import { type RouterReport, summarizeRouter } from "../../aggregators/routers.ts";
-import { shellWord } from "../../text/index.ts";
+import { shellWord } from "../../text/untrusted.ts";
 import type { Facts } from "../facts/gather.ts";
 import { type Finding, findingIfAny, step } from "../finding.ts";
 import { roughDuration } from "../wording.ts";

@@ -1,5 +1,6 @@
-import { rulesFileAuthor } from "@quorate/placement/internal";
-import { counted, shellWord } from "../../text/index.ts";
+import { rulesFileAuthor } from "@quorate/placement";
+import { counted } from "../../text/counted.ts";
+import { shellWord } from "../../text/untrusted.ts";
 import type { Facts } from "../facts/gather.ts";
 import type { RuleChange } from "../facts/rule-changes.ts";
 import { type Finding, step } from "../finding.ts";

@@ -1,5 +1,5 @@
 /** Checks for settings that do no harm today, and will on a bad day. */
-import { counted } from "../../text/index.ts";
+import { counted } from "../../text/counted.ts";
 import type { Facts } from "../facts/gather.ts";
 import { type Finding, findingIfAny, step } from "../finding.ts";
 import { nameOf } from "../wording.ts";

@@ -1,8 +1,4 @@
-import {
-  formatSettledDeletions,
-  parseSettledDeletions,
-  settledDeletionsKey,
-} from "@quorate/api/internal";
+import { formatSettledDeletions, parseSettledDeletions, settledDeletionsKey } from "@quorate/api";
 import { type Client, compare, op } from "@quorate/client";
 import { codeOf, NodeTimers, within } from "@quorate/platform";
 import { OperationError } from "../../io/operation-error.ts";

@@ -2,10 +2,10 @@
  * Gathers the facts that the doctor checks. A part that cannot be read is replaced by the error.
  */
 import { X509Certificate } from "node:crypto";
-import { recentEventMillis } from "@quorate/api/internal";
+import { recentEventMillis } from "@quorate/api";
 import { type Client, EtcdError } from "@quorate/client";
 import { NodeFileSystem } from "@quorate/platform";
-import { type AgentReport, readAgentReports } from "@quorate/registry/internal";
+import { type AgentReport, readAgentReports } from "@quorate/registry";
 import {
   askAnyEndpoint,
   callOptionsOf,

@@ -1,7 +1,7 @@
 import type { CallOptions, Client } from "@quorate/client";
 import { RuleStore } from "@quorate/rule-store";
 import type { CheckedReaders } from "../../advice/conflicts.ts";
-import { foundOf, loadReaders, type ReaderSource } from "../../readers/index.ts";
+import { foundOf, loadReaders, type ReaderSource } from "../../readers/stored-readers.ts";
 import { readStoredRules } from "../../rules/namespaces.ts";
 
 /** The stored readers, and what the rules take from them. */

@@ -7,8 +7,7 @@
  *            └─ write ──► proposeAs ──► log ──► permission when it is applied
  * ```
  */
-import type { AuthenticateRequest, TxnRequest, User } from "@quorate/api";
-import { releasedWords } from "@quorate/api/internal";
+import { type AuthenticateRequest, releasedWords, type TxnRequest, type User } from "@quorate/api";
 import { type RpcCall, StatusCode } from "@quorate/grpc";
 import type { Member } from "@quorate/member";
 import type { Key } from "@quorate/mvcc";

@@ -1,13 +1,13 @@
 /** `etcdserverpb.Auth`: users, roles and permissions. */
 import {
-  PermissionType,
-  services,
   type AuthenticateRequest,
   type AuthenticateResponseInit,
   type Method,
+  parseRefusedProgram,
+  PermissionType,
   type ResponseHeaderInit,
+  services,
 } from "@quorate/api";
-import { parseRefusedProgram } from "@quorate/api/internal";
 import { type RpcMethod, StatusCode } from "@quorate/grpc";
 import { encodeAuthChange, rootName, type AuthChange } from "@quorate/state-machine";
 import { maxRowKeyBytes } from "@quorate/mvcc";

@@ -1,5 +1,9 @@
-import { encodeFollowResponse, type FollowRequest, type PartChangeInit } from "@quorate/api";
-import { maxProbeLeases } from "@quorate/api/internal";
+import {
+  encodeFollowResponse,
+  type FollowRequest,
+  maxProbeLeases,
+  type PartChangeInit,
+} from "@quorate/api";
 import type { BidiStream } from "@quorate/grpc";
 import { LeaseRenewal } from "@quorate/member";
 import { highOfId, lowOfId } from "@quorate/state-machine";

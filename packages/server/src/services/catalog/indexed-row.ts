@@ -3,7 +3,7 @@
  * The rows are described in `packages/registry/DESIGN.md`. A row that makes no sense is still in
  * its node's part and in the whole.
  */
-import { catalogParts } from "@quorate/api/internal";
+import { catalogParts } from "@quorate/api";
 import { crc32c } from "@quorate/encoding";
 import { asBuffer, decodeStored, type Key, keyFromBytes } from "@quorate/mvcc";
 

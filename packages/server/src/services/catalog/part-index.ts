@@ -1,5 +1,5 @@
 /** The rows of a catalog in memory, by the parts that they belong to. It does no I/O. */
-import { catalogParts, deputyCount } from "@quorate/api/internal";
+import { catalogParts, deputyCount } from "@quorate/api";
 import type { Key } from "@quorate/mvcc";
 import type { IndexedRow, Roots } from "./indexed-row.ts";
 

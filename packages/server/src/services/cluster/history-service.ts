@@ -2,8 +2,7 @@
  * `quoratepb.History`: reports which history the store has, and whether an operator has accepted
  * it.
  */
-import { services } from "@quorate/api";
-import { acceptedStoreKey } from "@quorate/api/internal";
+import { acceptedStoreKey, services } from "@quorate/api";
 import type { RpcMethod } from "@quorate/grpc";
 import { decodeStored } from "@quorate/mvcc";
 import { type Fields, parseFields } from "@quorate/platform";

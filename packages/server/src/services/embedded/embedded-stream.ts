@@ -1,5 +1,5 @@
 import type { BidiStream, RpcStatus, UnaryCall } from "@quorate/grpc";
-import { nodeMemory, ReadTooLargeError, smallReadBytes } from "@quorate/platform/internal";
+import { nodeMemory, ReadTooLargeError, smallReadBytes } from "@quorate/platform";
 import type { Caller } from "./embedded-call.ts";
 import { toStatus } from "../status.ts";
 

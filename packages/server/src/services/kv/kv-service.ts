@@ -2,7 +2,7 @@
 import { services, type TxnRequest } from "@quorate/api";
 import type { RpcMethod, UnaryCall } from "@quorate/grpc";
 import { type Key, keyFromBytes } from "@quorate/mvcc";
-import { countListBytes, ReadBudget, smallReadBytes } from "@quorate/platform/internal";
+import { countListBytes, ReadBudget, smallReadBytes } from "@quorate/platform";
 import {
   checkDeleteRangeRequest,
   checkPut,

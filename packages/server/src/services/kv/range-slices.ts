@@ -1,5 +1,4 @@
-import type { RangeRequest } from "@quorate/api";
-import { RangeRequestSortTarget } from "@quorate/api";
+import { type RangeRequest, RangeRequestSortTarget } from "@quorate/api";
 import type { UnaryCall } from "@quorate/grpc";
 import { CompactedError, type RangeCursor } from "@quorate/mvcc";
 import {
@@ -7,7 +6,7 @@ import {
   ReadTooLargeError,
   shortListBytes,
   smallReadBytes,
-} from "@quorate/platform/internal";
+} from "@quorate/platform";
 import { failCall } from "../calls.ts";
 import { composeRangeResponse } from "./range-response.ts";
 import type { ServiceContext } from "../service-context.ts";

@@ -6,7 +6,7 @@ import {
 } from "@quorate/api";
 import type { RpcMethod, RpcStream } from "@quorate/grpc";
 import type { RangeCursor } from "@quorate/mvcc";
-import { countListBytes } from "@quorate/platform/internal";
+import { countListBytes } from "@quorate/platform";
 import { checkRangeRequest } from "@quorate/state-machine";
 import { checkCall, checkRangePermission, whenLinearizable, whenSerializable } from "../calls.ts";
 import { composeRangeResponse } from "./range-response.ts";

@@ -1,16 +1,16 @@
 /** `etcdserverpb.Lease`: keys that are deleted unless their lease is renewed. */
 import {
   encodeLeaseGrantRequest,
-  services,
   type LeaseGrantRequest,
   type LeaseGrantResponseInit,
   type LeaseTimeToLiveRequest,
   type LeaseTimeToLiveResponseInit,
+  maxGrantedLeases,
+  services,
 } from "@quorate/api";
-import { maxGrantedLeases } from "@quorate/api/internal";
 import type { RpcMethod } from "@quorate/grpc";
 import { keyToBytes } from "@quorate/mvcc";
-import { ReadBudget } from "@quorate/platform/internal";
+import { ReadBudget } from "@quorate/platform";
 import {
   checkLeaseGrantRequest,
   leaseGrantCostBytes,

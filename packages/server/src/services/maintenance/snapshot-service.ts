@@ -1,10 +1,9 @@
 /** `Maintenance.Snapshot`: a copy of everything, as a file that etcd's own tools restore. */
 import { services, toWireError } from "@quorate/api";
 import { type RpcMethod, type RpcStatus, type RpcStream, StatusCode } from "@quorate/grpc";
-import { SnapshotEndedError } from "@quorate/mvcc/internal";
+import { SnapshotEndedError } from "@quorate/mvcc";
 import { onAbort } from "@quorate/platform";
-import { StateReplacedError } from "@quorate/snapshot";
-import { type SendChunk, streamEtcdSnapshot } from "@quorate/snapshot/internal";
+import { type SendChunk, StateReplacedError, streamEtcdSnapshot } from "@quorate/snapshot";
 import type { OpenStreams } from "../open-streams.ts";
 import type { ServiceContext } from "../service-context.ts";
 import { ServiceError, toStatus } from "../status.ts";

@@ -1,0 +1,124 @@
+// Makes dist, the package quorate: the five programs, the libraries and the console's page.
+import { spawnSync } from "node:child_process";
+import {
+  existsSync,
+  globSync,
+  mkdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
+import { dirname, join } from "node:path";
+import { build, type BuildOptions, type Plugin } from "rolldown";
+import manifest from "../package.json" with { type: "json" };
+
+const root = join(import.meta.dirname, "..");
+const dist = join(root, "dist");
+const page = "packages/console/src/page";
+
+/** The commands, with their sources. */
+const programs = {
+  quorate: "packages/server/src/main.ts",
+  "quorate-agent": "packages/agent/src/main.ts",
+  "quorate-aggregator": "packages/aggregator/src/main.ts",
+  "quorate-exporter": "packages/exporter/src/main.ts",
+  quoratectl: "packages/ctl/src/main.ts",
+};
+
+/** Writes the commit into the version. An archive of git has it there already. */
+const stamp: Plugin = {
+  name: "stamp",
+  transform: {
+    filter: { id: /program.src.version\.ts$/ },
+    handler: (code) => code.replace("$Format:%h$", (unknown) => commit() ?? unknown),
+  },
+};
+
+/** All that Node runs. It shares its chunks, so that a process has each class once. */
+const forNode: BuildOptions = {
+  input: {
+    ...programs,
+    client: "packages/client/src/index.ts",
+    "server-testing": "packages/server/src/testing/test-cluster.ts",
+    "test-cluster-host": "packages/server/src/testing/host-main.ts",
+    "dry-run": "packages/operations/src/dry-run-main.ts",
+  },
+  platform: "node",
+  // No chunk may import a program.
+  preserveEntrySignatures: "strict",
+  // The root's dependencies are native, read files from their folders, or are large and rare.
+  external: Object.keys(manifest.dependencies),
+  // Node has getters for these globals, which would be called at every use.
+  transform: {
+    inject: Object.fromEntries(
+      ["Buffer", "performance", "process"].map((name): [string, [string, string]] => [
+        name,
+        [join(root, ".scripts/globals.ts"), name],
+      ]),
+    ),
+  },
+  plugins: [stamp],
+  output: { comments: { jsdoc: false } },
+};
+
+const forBrowsers: BuildOptions = {
+  input: { "console/main": `${page}/main.tsx` },
+  // Packages that the page imports have other modules that need Node.
+  external: /^node:/,
+  treeshake: { moduleSideEffects: "no-external" },
+  transform: {
+    target: "es2023",
+    define: { ruleSchema: read("packages/rules/schema/rules.schema.json") },
+  },
+  output: { minify: true, chunkFileNames: "console/[name].js" },
+};
+
+const files = new Map<string, string>();
+const bundles = await build(
+  [forNode, forBrowsers].map((options) => ({ ...options, cwd: root, write: false })),
+);
+for (const file of bundles.flatMap(({ output }) => output))
+  if (file.type === "chunk") files.set(file.fileName, file.code);
+for (const name of ["index.html", "style.css", "icon.svg"])
+  files.set(`console/${name}`, read(`${page}/${name}`));
+files.set("bin/launch.js", read(".scripts/launch.js"));
+for (const name of Object.keys(programs)) files.set(`bin/${name}.js`, launcherOf(name));
+replaceDist(files);
+
+function launcherOf(name: string): string {
+  return `#!/usr/bin/env node
+import { launch } from "./launch.js";
+
+await launch("${name}", new URL("../", import.meta.url));
+`;
+}
+
+/** Changes only the files that differ, each in one step: programs may be running from them. */
+function replaceDist(files: ReadonlyMap<string, string>): void {
+  for (const [name, text] of files) {
+    const path = join(dist, name);
+    if (existsSync(path) && readFileSync(path, "utf8") === text) continue;
+    mkdirSync(dirname(path), { recursive: true });
+    writeFileSync(`${path}.${process.pid}`, text, { mode: text.startsWith("#!") ? 0o755 : 0o644 });
+    renameSync(`${path}.${process.pid}`, path);
+  }
+  for (const name of globSync("**/*.js", { cwd: dist }))
+    if (!files.has(name)) rmSync(join(dist, name), { force: true });
+}
+
+/** The commit of a clone. A container's build has no repository, and sets SOURCE_COMMIT. */
+function commit(): string | undefined {
+  // Without this check, a copy inside another repository would take that one's commit.
+  if (!existsSync(join(root, ".git")))
+    return /^[\da-f]{7}/.exec(process.env["SOURCE_COMMIT"] ?? "")?.[0];
+  const git = (...words: string[]): string | undefined =>
+    spawnSync("git", words, { cwd: root, encoding: "utf8" }).stdout?.trim();
+  const hash = git("rev-parse", "--short", "HEAD");
+  const status = ["--no-optional-locks", "-c", "core.fileMode=false", "status", "--porcelain"];
+  return hash ? hash + (git(...status, "packages/*/src/*") ? "-dirty" : "") : undefined;
+}
+
+function read(path: string): string {
+  return readFileSync(join(root, path), "utf8");
+}

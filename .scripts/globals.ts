@@ -1,0 +1,2 @@
+// The build puts these in place of the globals of the same names.
+export const { Buffer, performance, process } = globalThis;

@@ -1,0 +1,42 @@
+// Starts a program that was built. The build copies this file into dist/bin. It is JavaScript, so
+// that a Node that is too old gets a sentence in place of a syntax error.
+import { existsSync } from "node:fs";
+import module from "node:module";
+import { fileURLToPath } from "node:url";
+
+const floor = "26";
+
+/** Ends the process unless its Node is new enough. */
+export function requireNode() {
+  const { node } = process.versions;
+  const numbers = (/** @type {string} */ version) => version.split(".").map(Number);
+  const [[major = 0, minor = 0], [majorMin = 0, minorMin = 0]] = [numbers(node), numbers(floor)];
+  if (major > majorMin || (major === majorMin && minor >= minorMin)) return;
+  fail(`Cannot run on Node ${node}: Quorate needs Node >=${floor} (see https://nodejs.org).`);
+}
+
+/**
+ * @param {string} name - The program's command.
+ * @param {URL} folder - The folder of the built files.
+ */
+export async function launch(name, folder) {
+  requireNode();
+  const program = new URL(`${name}.js`, folder);
+  if (!existsSync(program)) {
+    const clone = fileURLToPath(new URL("..", folder));
+    fail(`Cannot run ${name}: it is not built; type npm run build in ${clone}`);
+  }
+  // NODE_COMPILE_CACHE comes first. Node's own default lies in /tmp, where others could plant code.
+  const { HOME, XDG_CACHE_HOME = HOME && `${HOME}/.cache` } = process.env;
+  if (XDG_CACHE_HOME) module.enableCompileCache(`${XDG_CACHE_HOME}/quorate`);
+  await import(program.href);
+}
+
+/**
+ * @param {string} sentence
+ * @returns {never}
+ */
+function fail(sentence) {
+  console.error(sentence);
+  process.exit(1);
+}

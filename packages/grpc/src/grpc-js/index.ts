@@ -1,1 +1,0 @@
-export { GrpcJsServer } from "./server.ts";

@@ -1,1 +1,0 @@
-export { registerResolver, type ResolverOptions } from "./resolver.ts";

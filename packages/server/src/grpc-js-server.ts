@@ -1,0 +1,2 @@
+// Loaded on demand, with @grpc/grpc-js.
+export { GrpcJsServer } from "@quorate/grpc";

@@ -1,6 +1,0 @@
-export {
-  startTestCluster,
-  type TestCluster,
-  type TestClusterOptions,
-  type TestMember,
-} from "./test-cluster.ts";
