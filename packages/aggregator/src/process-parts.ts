@@ -15,7 +15,7 @@ import {
 } from "@quorate/http";
 import { aggregationRuleRoutes, checkM3Change } from "@quorate/operations";
 import { PlacementStore, routerPrefix } from "@quorate/placement";
-import { type Deferred, type FileSystem, type Logger, parseFields } from "@quorate/platform";
+import { type FileSystem, type Logger, parseFields } from "@quorate/platform";
 import { ruleRoutes, RuleStore } from "@quorate/rule-store";
 import { createMetricsHandler, type MetricRegistry } from "@quorate/telemetry";
 import type { Counting } from "./counts/counting.ts";
@@ -46,7 +46,7 @@ export interface ProcessDependencies {
   /**
    * Carries the rules of a worker that starts without the store from its instance to its router.
    */
-  readonly recalled?: Deferred<Config>;
+  readonly recalled?: PromiseWithResolvers<Config>;
   /** A worker's router shares the guard of its instance, which starts and closes it. */
   readonly storeGuard?: StoreGuard;
 }

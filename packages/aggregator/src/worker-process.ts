@@ -9,7 +9,6 @@
  */
 import cluster from "node:cluster";
 import { workerPlacement } from "@quorate/placement";
-import { deferred } from "@quorate/platform";
 import { AggregatorProcess } from "./aggregator-process.ts";
 import { SeriesTaps } from "./input/series-taps.ts";
 import type { ProgramOptions } from "./options.ts";
@@ -45,7 +44,7 @@ export class WorkerProcess {
     const parts = {
       ...dependencies,
       taps,
-      recalled: deferred<Config>(),
+      recalled: Promise.withResolvers<Config>(),
       logger: dependencies.logger.child({ worker: number }),
     };
     this.#instance = new AggregatorProcess(

@@ -1,7 +1,7 @@
 /** Whole instances on a simulated clock, with a store and a network in memory. */
 import assert from "node:assert/strict";
 import { type ChannelFactory, connect } from "@quorate/client";
-import { deferred, onAbort, type Timers } from "@quorate/platform";
+import { onAbort, type Timers } from "@quorate/platform";
 import {
   SeededRandom,
   SimClock,
@@ -173,14 +173,14 @@ export class Replicas extends SimulatedStore {
   /** One direction of a connection. A message takes a millisecond. */
   #wire<Message>(signal: AbortSignal) {
     const arrived: (Message | undefined)[] = [];
-    let woken = deferred();
+    let woken = Promise.withResolvers<void>();
     onAbort(signal, () => woken.resolve());
     const write = (message: Message | undefined): void =>
       void this.scheduler.schedule(1, () => (arrived.push(message), woken.resolve()));
     async function* read(): AsyncGenerator<Message> {
       for (;;) {
         signal.throwIfAborted();
-        if (arrived.length === 0) await (woken = deferred()).promise;
+        if (arrived.length === 0) await (woken = Promise.withResolvers<void>()).promise;
         else if (arrived[0] === undefined) return;
         else yield arrived.shift() as Message;
       }

@@ -17,7 +17,7 @@ export function groupInstances<Member extends Pick<Instance, "id" | "isolationGr
 ): { readonly groups: ReadonlyArray<readonly Member[]>; readonly problems: readonly string[] } {
   const groups: Member[][] = [];
   const problems: string[] = [];
-  for (const [weight, alike] of groupBy(instances, (each) => each.weight)) {
+  for (const [weight, alike] of Map.groupBy(instances, (each) => each.weight)) {
     const names = alike.map(({ id }) => `"${id}"`).join(", ");
     const sets = Array.from({ length: Math.ceil(alike.length / replicas) }, (): Member[] => []);
     if (alike.length % replicas !== 0) {
@@ -26,7 +26,7 @@ export function groupInstances<Member extends Pick<Instance, "id" | "isolationGr
           `${replicas}, the number of replicas`,
       );
     }
-    const isolated = groupBy(alike, (each) => each.isolationGroup);
+    const isolated = Map.groupBy(alike, (each) => each.isolationGroup);
     for (const [name, together] of isolated) {
       if (together.length <= sets.length) continue;
       problems.push(
@@ -36,7 +36,7 @@ export function groupInstances<Member extends Pick<Instance, "id" | "isolationGr
     }
     const neighbours = sets.map((_, at) => alike.slice(at * replicas, (at + 1) * replicas));
     if (
-      neighbours.every((set) => groupBy(set, (each) => each.isolationGroup).size === set.length)
+      neighbours.every((set) => Map.groupBy(set, (each) => each.isolationGroup).size === set.length)
     ) {
       groups.push(...neighbours);
       continue;
@@ -47,16 +47,4 @@ export function groupInstances<Member extends Pick<Instance, "id" | "isolationGr
     groups.push(...sets);
   }
   return { groups, problems };
-}
-
-function groupBy<Item, Key>(
-  items: readonly Item[],
-  keyOf: (item: Item) => Key,
-): ReadonlyMap<Key, readonly Item[]> {
-  const groups = new Map<Key, Item[]>();
-  for (const item of items) {
-    const key = keyOf(item);
-    groups.set(key, [...(groups.get(key) ?? []), item]);
-  }
-  return groups;
 }

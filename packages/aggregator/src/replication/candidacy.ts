@@ -1,6 +1,6 @@
 import { type Client, EtcdError } from "@quorate/client";
 import { encodeCandidate, leaderPart } from "@quorate/placement";
-import { LinkedSignal, type Logger, messageOf, redactUrl, sleep } from "@quorate/platform";
+import { type Logger, messageOf, redactUrl, sleep } from "@quorate/platform";
 import { openSession } from "@quorate/recipes";
 import { retryMillis, tickMillis } from "../model/times.ts";
 import type { Candidate, SetKeys } from "./in-sync.ts";
@@ -69,8 +69,7 @@ export class Candidacy {
     const { client, keys, replica } = this.#dependencies;
     const { id, url, ttlSeconds } = this.#options;
     await using session = await openSession(client, { ttlSeconds });
-    using over = new LinkedSignal(closed, session.lost);
-    const { signal } = over;
+    const signal = AbortSignal.any([closed, session.lost]);
     const key = (this.#key = `${keys.prefix}${leaderPart}${session.leaseId.toString(16)}`);
     while (!signal.aborted) {
       if (this.own === undefined) {

@@ -3,7 +3,6 @@
  */
 import {
   codeOf,
-  LinkedSignal,
   type Logger,
   messageOf,
   nextTurn,
@@ -104,9 +103,8 @@ export class Follower {
       // repairs its journal.
       if (log.diskProblem !== undefined && !log.state.isBusy) continue;
       const renewal = new AbortController();
-      using connection = new LinkedSignal(signal, renewal.signal);
       try {
-        await this.#follow(connection.signal);
+        await this.#follow(AbortSignal.any([signal, renewal.signal]));
         pauseMillis = 0;
       } catch (error) {
         const problem = `Cannot follow ${redactUrl(this.#leader.url)}: ${messageOf(error)}`;

@@ -9,7 +9,7 @@
  */
 import type { Client } from "@quorate/client";
 import { shardSetPrefix } from "@quorate/placement";
-import { LinkedSignal, type Logger, messageOf, sleep, within } from "@quorate/platform";
+import { type Logger, messageOf, sleep, within } from "@quorate/platform";
 import { exceededMillis } from "../budgets/budgets.ts";
 import { kinds } from "../budgets/places.ts";
 import type { Pool } from "../budgets/pool.ts";
@@ -136,11 +136,11 @@ export class Inheritance {
     const parts: SavedPlaces[] = [];
     // Time out, so that a hung leader does not prevent asking its successor.
     const silent = new AbortController();
-    using call = new LinkedSignal(signal, silent.signal);
+    const call = AbortSignal.any([signal, silent.signal]);
     const giveUp = () => client.runtime.timers.setTimer(silenceMillis, () => silent.abort());
     let timer = giveUp();
     try {
-      for await (const part of peers.fetch(peer, { kind: "places", places }, call.signal)) {
+      for await (const part of peers.fetch(peer, { kind: "places", places }, call)) {
         timer.cancel();
         timer = giveUp();
         if (part.part === "places") parts.push(part);
@@ -152,7 +152,7 @@ export class Inheritance {
             term.append({ kind: "types", types: [...types.exceptions, ...news] });
         }
       }
-      return call.signal.aborted ? undefined : parts;
+      return call.aborted ? undefined : parts;
     } finally {
       timer.cancel();
     }

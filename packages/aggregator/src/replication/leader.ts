@@ -12,15 +12,7 @@
  * A commit waits for a follower from `joining` on, and until the store has a set without it.
  */
 import { EtcdError } from "@quorate/client";
-import {
-  deferred,
-  type Deferred,
-  LinkedSignal,
-  type Logger,
-  sleep,
-  type Timers,
-  within,
-} from "@quorate/platform";
+import { type Logger, sleep, type Timers, within } from "@quorate/platform";
 import { idOf } from "../decide/election.ts";
 import { Fifo } from "../model/fifo.ts";
 import { NotReadyError } from "../model/not-ready-error.ts";
@@ -72,7 +64,7 @@ interface Progress {
   /** The follower's connection, if it has one. */
   connection: AbortController | undefined;
   /** Resolved when there is something to send. */
-  woken: Deferred<void> | undefined;
+  woken: PromiseWithResolvers<void> | undefined;
 }
 
 const maxLagTicks = lagMillis / tickMillis;
@@ -94,16 +86,15 @@ export class Leader implements Term {
   readonly #set: InSyncSet;
   readonly #dependencies: LeaderDependencies;
   readonly #ended = new AbortController();
-  readonly #over = new LinkedSignal(this.#ended.signal);
   readonly #followers = new Set<Progress>();
   /** The followers that the store's set has, or may get by a write whose outcome is unknown. */
   #members: Set<string>;
   readonly #committed = { written: -1, synced: -1 };
   readonly #waiters = {
-    written: new Fifo<Deferred<void> & { readonly index: number }>(),
-    synced: new Fifo<Deferred<void> & { readonly index: number }>(),
+    written: new Fifo<PromiseWithResolvers<void> & { readonly index: number }>(),
+    synced: new Fifo<PromiseWithResolvers<void> & { readonly index: number }>(),
   };
-  #changed = deferred();
+  #changed = Promise.withResolvers<void>();
 
   /**
    * @param set - What this replica has written to begin the term.
@@ -124,7 +115,7 @@ export class Leader implements Term {
   }
 
   get signal(): AbortSignal {
-    return this.#over.signal;
+    return this.#ended.signal;
   }
 
   /**
@@ -158,7 +149,7 @@ export class Leader implements Term {
 
   committed(level: "written" | "synced"): Promise<void> {
     const { index } = this.#dependencies.log;
-    const waiter = { ...deferred(), index };
+    const waiter = { ...Promise.withResolvers<void>(), index };
     if (this.signal.aborted) waiter.reject(this.signal.reason);
     else if (this.#committed[level] >= index) waiter.resolve();
     else this.#waiters[level].push(waiter);
@@ -249,7 +240,7 @@ export class Leader implements Term {
           follower.isHeartbeatDue = false;
         }
         if (next.length > 0) yield next;
-        else await (follower.woken = deferred()).promise;
+        else await (follower.woken = Promise.withResolvers<void>()).promise;
       }
     } finally {
       if (follower.connection === connection) this.#disconnect(follower);
@@ -453,7 +444,7 @@ export class Leader implements Term {
     const { log, logger, timers, watch } = this.#dependencies;
     let isUncertain = false;
     while (!this.signal.aborted) {
-      this.#changed = deferred();
+      this.#changed = Promise.withResolvers<void>();
       const inSync = [...this.#followers].filter(({ state }) => state === "in sync");
       const followers = inSync.map(({ replica }) => replica).sort();
       const set = { ...this.#set, members: [log.replica, ...followers] };

@@ -1,4 +1,4 @@
-import { type Clock, deferred, type Deferred, messageOf } from "@quorate/platform";
+import { type Clock, messageOf } from "@quorate/platform";
 import { Fifo } from "../model/fifo.ts";
 import { NotReadyError } from "../model/not-ready-error.ts";
 import type { Receipt, Refusal, RoutedPart } from "../model/routed-part.ts";
@@ -19,7 +19,7 @@ interface Pipe {
   readonly openedMillis: number;
   readonly closed: AbortController;
   /** The parts without a response, in their order. */
-  readonly pending: Fifo<Deferred<Receipt | Refusal> & { readonly part: RoutedPart }>;
+  readonly pending: Fifo<PromiseWithResolvers<Receipt | Refusal> & { readonly part: RoutedPart }>;
   /** The ticks for which a response has been due. */
   ticks: number;
 }
@@ -58,7 +58,7 @@ export class Link {
     const nowMillis = this.#clock.monotonicMillis();
     const last = this.#pipes.at(-1);
     const pipe = last && nowMillis - last.openedMillis < connectionMillis ? last : this.#open();
-    const response = deferred<Receipt | Refusal>();
+    const response = Promise.withResolvers<Receipt | Refusal>();
     pipe.pending.push({ ...response, part });
     if (pipe.state !== "connecting") pipe.state.write(part);
     return response.promise;

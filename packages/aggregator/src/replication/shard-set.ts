@@ -6,7 +6,7 @@
  * resumes its own term, and commits nothing unless all members still follow it.
  */
 import { EtcdError } from "@quorate/client";
-import { deferred, messageOf, onAbort, sleep, within } from "@quorate/platform";
+import { messageOf, onAbort, sleep, within } from "@quorate/platform";
 import type { SeriesBatch } from "@quorate/samples";
 import { type Action, type ElectionView, idOf, nextAction, othersOf } from "../decide/election.ts";
 import { passThroughWindow } from "../model/flush.ts";
@@ -54,7 +54,7 @@ export class ShardSet {
   readonly #left = new AbortController();
   readonly #done: Promise<unknown>;
   #follower: Follower | undefined;
-  #changed = deferred();
+  #changed = Promise.withResolvers<void>();
   /**
    * The monotonic times at which the known term began, and at which a replica with a state was last
    * seen.
@@ -198,7 +198,7 @@ export class ShardSet {
     const { signal } = this.#closed;
     let term: number | undefined;
     while (!signal.aborted) {
-      this.#changed = deferred();
+      this.#changed = Promise.withResolvers<void>();
       const { latest: known } = this.keys;
       if (watch.isSilent) this.#silentMillis = clock.monotonicMillis();
       if (this.isFollowing) this.#ledMillis = clock.monotonicMillis();

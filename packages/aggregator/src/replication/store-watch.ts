@@ -6,7 +6,7 @@ import {
   PlacementStore,
   type StoredPlacement,
 } from "@quorate/placement";
-import { type Clock, deferred, type Logger, messageOf, onAbort, sleep } from "@quorate/platform";
+import { type Clock, type Logger, messageOf, onAbort, sleep } from "@quorate/platform";
 import type { Matcher } from "@quorate/rule-store";
 import type { CompiledRules } from "@quorate/rules";
 import type { Revisions } from "../model/routed-part.ts";
@@ -52,7 +52,7 @@ export class StoreWatch {
   readonly #dependencies: StoreWatchDependencies;
   #age: WatchAge | undefined;
   #hasRead = false;
-  readonly #read = deferred();
+  readonly #read = Promise.withResolvers<void>();
   /** The rules from before a restart, until the store has been read. */
   #recalled: Pick<StoreWatch, "rules" | "revisions"> | undefined;
   /**

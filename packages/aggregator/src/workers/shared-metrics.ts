@@ -1,4 +1,3 @@
-import { deferred } from "@quorate/platform";
 import type { ExposedMetric, MetricRegistry } from "@quorate/telemetry";
 import type { Message } from "./messages.ts";
 
@@ -31,7 +30,7 @@ export class SharedMetrics implements Collector {
   async *collect(): AsyncGenerator<ExposedMetric> {
     const scrape = ++this.#lastScrape;
     const all = new Map<string, ExposedMetric>();
-    const { promise, resolve } = deferred();
+    const { promise, resolve } = Promise.withResolvers<void>();
     const timer = setTimeout(resolve, waitMillis);
     let missing = this.#count;
     this.#scrapes.set(scrape, (metrics) => {

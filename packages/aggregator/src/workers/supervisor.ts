@@ -1,6 +1,6 @@
 import cluster, { type Worker } from "node:cluster";
 import { once } from "node:events";
-import { deferred, type Logger } from "@quorate/platform";
+import { type Logger } from "@quorate/platform";
 import type { Service } from "@quorate/program";
 import { type Message, workerVariable } from "./messages.ts";
 
@@ -41,7 +41,7 @@ export class Supervisor implements Service {
   }
 
   #fork(number: number): Promise<void> {
-    const { promise, resolve, reject } = deferred();
+    const { promise, resolve, reject } = Promise.withResolvers<void>();
     // Only the supervisor speaks to systemd.
     const worker = cluster.fork({ [workerVariable]: String(number), NOTIFY_SOCKET: "" });
     this.#workers.set(number, worker);

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { test, type TestContext } from "node:test";
-import { deferred, NodeTimers } from "@quorate/platform";
+import { NodeTimers } from "@quorate/platform";
 import { staleMarker } from "@quorate/samples";
 import { uncompressSync } from "snappy";
 import {
@@ -138,7 +138,7 @@ test("samples that fail or wait for a slow receiver are counted once they are in
 
 test("a failing tenant whose requests hang leaves the connections to the others", async (t) => {
   const receiver = new MockReceiver();
-  const hangs = deferred();
+  const hangs = Promise.withResolvers<void>();
   const writer = new RemoteWriter(
     { url: await receiver.start(), parallelRequests: 1 },
     dependencies(),
