@@ -1,11 +1,10 @@
 /**
- * The lists hold the names that commits c800079, bcf8506, 6e51696a, b6510989, 80b8963e, 4647693e
- * and bdfbae34 offered, and the exports that were made public since. All of them go on working, so
- * the lists only grow.
+ * The lists hold what deploy/manual/promises.md promises: the programs' flags, defaults, routes and
+ * metrics, and the libraries' exports.
  */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { promisify } from "node:util";
@@ -34,10 +33,13 @@ const root = join(import.meta.dirname, "../..");
 
 /** Names by where they are offered. */
 const names = readNames("names.txt");
-/**
- * Members by the types that have them, such as `@quorate/wal WalOptions, typeof defaultWalOptions`.
- */
+/** Members by the types that have them, such as `quorate-client ServerError, TransportError`. */
 const members = readNames("members.txt");
+/** The sources of the libraries. `quorate/client` is a copy of `quorate-client`. */
+const libraries = new Map([
+  ["quorate-client", join(root, "packages/app/src/index.ts")],
+  ["quorate/server/testing", join(root, "packages/server/src/testing/test-cluster.ts")],
+]);
 
 function readNames(file: string): ReadonlyMap<string, readonly string[]> {
   const lines = readFileSync(join(import.meta.dirname, file), "utf8")
@@ -51,55 +53,27 @@ function readNames(file: string): ReadonlyMap<string, readonly string[]> {
   );
 }
 
-test("every entry point exports the names that programs import, with their members", async () => {
+test("a library exports exactly the names that names.txt lists", () => {
+  for (const [library, file] of libraries) {
+    assert.deepEqual(
+      exportsOf(readFileSync(file, "utf8")).toSorted(),
+      listed(`exports of ${library}`).toSorted(),
+      `A name that ${library} exports must keep working, and belongs in test/compatibility/names.txt`,
+    );
+  }
+});
+
+test("the libraries' types have the members that members.txt lists", async () => {
   const folder = join(root, ".cache/compatibility");
   rmSync(folder, { recursive: true, force: true });
   mkdirSync(folder, { recursive: true });
-  const entries = [...names].filter(([place]) => place.startsWith("@"));
-  for (const [place, exported] of entries) {
-    const file = `${place.replace(/[^a-z]+/g, "-")}.ts`;
-    writeFileSync(join(folder, file), `export type { ${exported.join(", ")} } from "${place}";\n`);
-  }
   writeFileSync(join(folder, "members.ts"), `${useMembers()}\nexport {};\n`);
   const compilerOptions = { rootDir: "../..", incremental: false };
-  const config = { extends: "../../test/tsconfig.json", include: ["*.ts"], compilerOptions };
+  const config = { extends: "../../tsconfig.json", include: ["*.ts"], compilerOptions };
   writeFileSync(join(folder, "tsconfig.json"), JSON.stringify(config));
   const compiler = join(root, "node_modules/typescript/bin/tsc");
   await run(process.execPath, [compiler, "-p", folder]).catch(({ stdout }) => assert.fail(stdout));
 });
-
-/** Entry points that promise nothing. */
-const internalEntry = /\/internal$|^@quorate\/(operations|console\/server|http\/client)(\/|$)/;
-
-test("a public entry point exports only the names that names.txt lists", () => {
-  const unlisted = [...entryPoints()]
-    .filter(([place]) => !internalEntry.test(place))
-    .flatMap(([place, file]) =>
-      exportsOf(readFileSync(file, "utf8"))
-        .filter((name) => !names.get(place)?.includes(name))
-        .map((name) => `  ${place}: ${name}`),
-    );
-  assert.ok(
-    unlisted.length === 0,
-    `These exports are public but not listed:\n${unlisted.join("\n")}\n` +
-      "If only other packages or tests need a name, export it from the package's src/internal.ts " +
-      "and import it from @quorate/NAME/internal. If it is for users, add it to " +
-      "test/compatibility/names.txt: it must then keep working. Replace export * by the names.",
-  );
-});
-
-/** Yields each entry point of each package, with its source file. */
-function* entryPoints(): Generator<readonly [string, string]> {
-  for (const name of readdirSync(join(root, "packages"))) {
-    const folder = join(root, "packages", name);
-    if (!existsSync(join(folder, "package.json"))) continue;
-    const { exports = {} } = JSON.parse(readFileSync(join(folder, "package.json"), "utf8")) as {
-      readonly exports?: Record<string, { readonly "@quorate/source": string }>;
-    };
-    for (const [path, files] of Object.entries(exports))
-      yield [`@quorate/${name}${path.slice(1)}`, join(folder, files["@quorate/source"])];
-  }
-}
 
 /** The values and types that a formatted source file exports; `export *` gives the name `*`. */
 function exportsOf(source: string): readonly string[] {
@@ -114,7 +88,7 @@ function exportsOf(source: string): readonly string[] {
 /**
  * A program that compiles if the types have their members. A union has those of all its types.
  *
- *     null as unknown as [Members<import("@quorate/mvcc").Backend>["close"], …];
+ *     null as unknown as [Members<import("…/index.ts").Client>["close"], …];
  */
 function useMembers(): string {
   const lines = ["type Members<T> = { [Name in T extends unknown ? keyof T : never]: unknown };"];
@@ -122,7 +96,7 @@ function useMembers(): string {
     const [entry = "", types = ""] = place.split(/ (.*)/);
     const keys = list.map((name) => (name.startsWith("Symbol.") ? `typeof ${name}` : `"${name}"`));
     for (const type of types.split(", ")) {
-      const path = type.replace(/^(typeof )?/, `$1import("${entry}").`);
+      const path = type.replace(/^(typeof )?/, `$1import("${libraries.get(entry)}").`);
       const uses = keys.map((key) => `Members<${path}>[${key}]`);
       lines.push(`null as unknown as [${uses.join(", ")}];`);
     }
