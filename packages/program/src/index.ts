@@ -65,4 +65,5 @@ export {
   tracingSettings,
   type TracingValues,
 } from "./tracing-settings.ts";
+export { previousRelease, upgradeAdvice } from "./rolling-upgrade.ts";
 export { commit, softwareVersion, versionLine, versionText } from "./version.ts";
