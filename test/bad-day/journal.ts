@@ -65,17 +65,6 @@ export class Journal {
   }
 }
 
-/** Sorts entries into lists with the same key, each in the order given. */
-export function groupBy<T>(items: readonly T[], keyOf: (item: T) => string): Map<string, T[]> {
-  const groups = new Map<string, T[]>();
-  for (const item of items) {
-    const group = groups.get(keyOf(item)) ?? [];
-    groups.set(keyOf(item), group);
-    group.push(item);
-  }
-  return groups;
-}
-
 function monotonicMillis(): number {
   return Number(process.hrtime.bigint() / 1_000n) / 1_000;
 }

@@ -1,5 +1,5 @@
 /** The journal for people: troubles and records in the order of time. */
-import { type Entry, type Finding, groupBy } from "./journal.ts";
+import { type Entry, type Finding } from "./journal.ts";
 
 /** How far before a finding the records of its witness are shown, and how many of them. */
 const contextMillis = 10_000;
@@ -28,7 +28,7 @@ export function fullTimeline(entries: readonly Entry[], findings: readonly Findi
 
 /** The first findings, with the troubles up to them, their evidence and the records before it. */
 export function shortTimeline(entries: readonly Entry[], findings: readonly Finding[]): string {
-  const bySource = groupBy(findings, ({ says }) => says.split(":")[0] ?? "");
+  const bySource = Map.groupBy(findings, ({ says }) => says.split(":")[0] ?? "");
   const first = [...bySource.values()].flatMap((own) => own.slice(0, shownFindings));
   const end = Math.max(...first.map(({ at }) => at));
   const shown = new Set(entries.filter(({ kind, at }) => kind === "says" && at <= end));

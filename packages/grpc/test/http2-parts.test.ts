@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { Duplex } from "node:stream";
 import { describe, it } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { deferred } from "@quorate/platform";
 import { fc } from "../../../test/support/property.ts";
 import { HeaderField } from "../src/hpack/header-field.ts";
 import { AbuseBudget } from "../src/http2/abuse-budget.ts";
@@ -156,7 +155,7 @@ describe("AbuseBudget", () => {
 describe("KeepaliveMonitor", () => {
   it("accepts any data as a sign of life", async () => {
     let pings = 0;
-    const thirdPing = deferred();
+    const thirdPing = Promise.withResolvers<void>();
     const watch = new KeepaliveMonitor(
       { silenceMillis: 10, responseMillis: 2 },
       () => {

@@ -3,7 +3,6 @@ import { Duplex } from "node:stream";
 import { describe, it } from "node:test";
 import { gzipSync } from "node:zlib";
 import { Http2RpcServer, StatusCode, type UnaryCall } from "@quorate/grpc";
-import { deferred } from "@quorate/platform";
 import { FrameFlag, FrameType } from "../src/http2/frame.ts";
 import {
   block,
@@ -185,7 +184,7 @@ describe("Http2RpcServer: the connection", () => {
     const rpc = new Http2RpcServer({}, { onHandlerError: (_path, error) => assert.ifError(error) });
     const path = "/test.Slow/Echo";
     rpc.addMethod({ kind: "unary", path, handle: (request, each) => each.respond([request]) });
-    const answered = deferred<() => void>();
+    const answered = Promise.withResolvers<() => void>();
     const socket = new Duplex({
       read: () => undefined,
       write: (bytes: Buffer, _encoding, done) => {

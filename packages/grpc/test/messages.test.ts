@@ -3,7 +3,6 @@ import { describe, it } from "node:test";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { deflateSync, gzipSync } from "node:zlib";
-import { deferred } from "@quorate/platform";
 import { fc } from "../../../test/support/property.ts";
 import { SimClock, SimScheduler, SimTimers } from "../../../test/support/sim/index.ts";
 import { Http2Stream, type StreamConnection } from "../src/http2/http2-stream.ts";
@@ -402,7 +401,7 @@ describe("MessageInflater", () => {
     const inflater = new MessageInflater(10_000_000);
     const bytes = gzipSync(Buffer.alloc(1_000_000));
     const told: number[] = [];
-    const last = deferred();
+    const last = Promise.withResolvers<void>();
     const jobs = [0, 1, 2, 3].map((each) => {
       return inflater.inflate(bytes, {}, () => {
         told.push(each);
@@ -444,8 +443,8 @@ const frameBytes = 16_384;
 /** The client of one call: sends its body as far as the window of the stream allows. */
 class Sender implements RequestBodyOwner, StreamConnection {
   isOpen = true;
-  readonly fault = deferred<string>();
-  readonly end = deferred<number>();
+  readonly fault = Promise.withResolvers<string>();
+  readonly end = Promise.withResolvers<number>();
   sentBytes = 0;
   /** The last message. */
   taken: Buffer | undefined;

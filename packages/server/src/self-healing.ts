@@ -29,7 +29,7 @@ import {
   StorageError,
   surveyIntervalMillis,
 } from "@quorate/member";
-import { deferred, type FileSystem, messageOf, type Runtime, sleep } from "@quorate/platform";
+import { type FileSystem, messageOf, type Runtime, sleep } from "@quorate/platform";
 import type { ClusterOptions, MemberOptions } from "./config/options.ts";
 import { type KnownCluster, knownClusterOf, RemovedMemberError } from "./join.ts";
 import type { RecoveryHost } from "./recovery/recovery-host.ts";
@@ -110,7 +110,7 @@ export class SelfHealingServer {
    */
   async start(): Promise<void> {
     await this.#host?.open();
-    const started = deferred();
+    const started = Promise.withResolvers<void>();
     await Promise.race([started.promise, this.#run(started.resolve)]);
   }
 
@@ -142,7 +142,7 @@ export class SelfHealingServer {
 
   /** Runs one member, and closes it. @returns Why; undefined if the process ends. */
   async #serve(onStarted: () => void): Promise<End | undefined> {
-    const ended = deferred<{ readonly error: unknown }>();
+    const ended = Promise.withResolvers<{ readonly error: unknown }>();
     const events: ServerEvents = {
       onRemoved: () => ended.resolve({ error: removal }),
       onFatal: (error) => {

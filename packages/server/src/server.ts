@@ -12,7 +12,6 @@ import {
   openNodeStorage,
 } from "@quorate/member";
 import {
-  deferred,
   type Logger,
   memoryLimitBytes,
   NodeClock,
@@ -345,7 +344,7 @@ async function transferLeadership(member: Member, timeoutMillis: number): Promis
     .sort((a, b) => b.matchIndex - a.matchIndex);
   if (best === undefined || member.transferLeadership(best.id).kind === "dropped") return;
   const handOverLeases = member.handover.prepare();
-  const { promise: hasSteppedDown, resolve } = deferred();
+  const { promise: hasSteppedDown, resolve } = Promise.withResolvers<void>();
   const stop = member.onSoftState(({ role }) => {
     if (role !== "leader") resolve();
   });

@@ -24,7 +24,7 @@ import {
 } from "@quorate/api";
 import { StatusCode, type RpcMethod } from "@quorate/grpc";
 import { DiskFullError } from "@quorate/mvcc";
-import { deferred, noopLogger } from "@quorate/platform";
+import { noopLogger } from "@quorate/platform";
 import { SimClock, SimScheduler, SimTimers } from "../../../test/support/sim/index.ts";
 import { toRangeResponse } from "@quorate/state-machine";
 import { fc } from "../../../test/support/property.ts";
@@ -368,7 +368,7 @@ test("a Defragment waits until a compaction has removed its versions", async () 
   const setting = await ServiceSetting.start();
   const { cluster, member } = setting;
   const { store } = member.state;
-  const compacted = deferred();
+  const compacted = Promise.withResolvers<void>();
   store.compactionFinished = () => compacted.promise;
   const call = setting.call(maintenance.defragment, new Uint8Array(0));
   await cluster.advance(1_000);

@@ -12,7 +12,7 @@ import { Writer, int64ExactSize, int64Size } from "@quorate/api";
 import { assert } from "@quorate/encoding";
 import type { Member } from "@quorate/member";
 import { keyFromBytes, metaKeys, type OpenSnapshot, type SnapshotRow } from "@quorate/mvcc";
-import { type FileHandle, LinkedSignal, nextTurn, sleep, type Timers } from "@quorate/platform";
+import { type FileHandle, nextTurn, sleep, type Timers } from "@quorate/platform";
 import { decodeLeaseRow, type OpenStateSnapshot } from "@quorate/state-machine";
 import { BoltWriter, rowOf } from "./bolt-writer.ts";
 
@@ -108,8 +108,7 @@ async function streamDatabase(
   // As in etcd, a downgrade of the cluster lowers it: an etcd refuses a version later than its own.
   const storageVersion = source.state.clusterVersion ?? newestStorageVersion;
   const snapshot = await source.state.openSnapshot();
-  using either = new LinkedSignal(cancelled, snapshot.content.signal);
-  const { signal } = either;
+  const signal = AbortSignal.any([...(cancelled ? [cancelled] : []), snapshot.content.signal]);
   const pause = async (): Promise<void> => {
     await (pauseMillis === undefined ? nextTurn(timers) : sleep(timers, pauseMillis));
     signal.throwIfAborted();

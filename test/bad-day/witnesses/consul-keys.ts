@@ -3,7 +3,6 @@
  * What they see is linearizable (K5), and each agent serves them while it can reach a majority.
  */
 import { type History, silences } from "../history.ts";
-import { groupBy } from "../journal.ts";
 import { goProgram } from "../prepare.ts";
 import { findMisfits, type RegisterCall } from "./registers.ts";
 import { runClient, type Witness } from "./witness.ts";
@@ -41,7 +40,7 @@ export const consulKeys: Witness = {
       const found = new Set(life.map((each) => each.found));
       // A write with an unknown outcome that nobody saw may as well not have happened.
       const relevant = life.filter(({ error, value }) => !error || found.has(value));
-      return [...groupBy(relevant, ({ key }) => key).values()];
+      return [...Map.groupBy(relevant, ({ key }) => key).values()];
     });
     return [...findMisfits(history, lives, "K5"), ...checkService(history, calls)];
   },

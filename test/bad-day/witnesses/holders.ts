@@ -4,7 +4,7 @@
  * clients on the same host: by the members that served those while the holder was trying.
  */
 import { type History, seconds } from "../history.ts";
-import { type Entry, groupBy } from "../journal.ts";
+import { type Entry } from "../journal.ts";
 import { currentRelease, goProgram } from "../prepare.ts";
 import { type Operation, operationsOf } from "./registers.ts";
 import { runClient, script, type Witness } from "./witness.ts";
@@ -37,7 +37,7 @@ export const holders: Witness = {
       const meanwhile = operations.filter((each) => {
         return each.host === host && each.call >= at - triedMillis && each.at <= at;
       });
-      const runs = [...groupBy(meanwhile, ({ member }) => member).values()].flatMap((calls) => {
+      const runs = [...Map.groupBy(meanwhile, ({ member }) => member).values()].flatMap((calls) => {
         const run = servedRun(calls);
         return run === undefined ? [] : [run];
       });

@@ -1,5 +1,4 @@
 /** etcd's Go client renews leases at the last moment, or too late. None ends early (L1, L7). */
-import { groupBy } from "../journal.ts";
 import { seconds } from "../history.ts";
 import { goProgram } from "../prepare.ts";
 import { runClient, type Witness } from "./witness.ts";
@@ -14,7 +13,7 @@ export const leases: Witness = {
   },
   check(history, name) {
     const entries = history.journal.of<{ lease: string; call: number }>(name, "renewed", "expired");
-    return [...groupBy(entries, ({ lease }) => lease).values()].flatMap((life) => {
+    return [...Map.groupBy(entries, ({ lease }) => lease).values()].flatMap((life) => {
       const [renewed, last] = life.slice(-2);
       if (renewed === undefined || last?.kind !== "expired") return [];
       const lived = last.at - renewed.call;

@@ -1,6 +1,6 @@
 /** The kernel says how much memory each program holds. No trouble makes that grow far (B24). */
 import { readFile } from "node:fs/promises";
-import { groupBy, now } from "../journal.ts";
+import { now } from "../journal.ts";
 import type { Witness } from "./witness.ts";
 
 const maxMebibytes = 250;
@@ -25,7 +25,7 @@ export const memory: Witness = {
   check({ journal }, name) {
     const samples = journal.of<{ mebibytes: number }>(name, "holds");
     const excess = samples.filter(({ mebibytes }) => mebibytes > maxMebibytes);
-    return [...groupBy(excess, ({ host }) => host).values()].flatMap(([first]) => {
+    return [...Map.groupBy(excess, ({ host }) => host).values()].flatMap(([first]) => {
       if (first === undefined) return [];
       return {
         at: first.at,

@@ -10,7 +10,7 @@ import { join } from "node:path";
 import type { Day } from "../day.ts";
 import { type History, silences } from "../history.ts";
 import { addressOf, siteOf } from "../hosts.ts";
-import { type Finding, groupBy } from "../journal.ts";
+import { type Finding } from "../journal.ts";
 import { cache } from "../prepare.ts";
 import type { Witness } from "./witness.ts";
 
@@ -148,7 +148,7 @@ function writeSettings({ credentials, endpoints }: Day, api: Api, host: string):
 
 function findTwoPrimaries({ journal }: History, name: string): Finding[] {
   const samples = journal.of<{ since: number }>(name, "primary");
-  const terms = [...groupBy(samples, ({ host, since }) => `${host} ${since}`).values()];
+  const terms = [...Map.groupBy(samples, ({ host, since }) => `${host} ${since}`).values()];
   const lasts = terms.flatMap((term) => term.at(-1) ?? []);
   return lasts.flatMap((one) => {
     return lasts

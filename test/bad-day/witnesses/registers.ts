@@ -5,7 +5,7 @@
  */
 import { execFileSync } from "node:child_process";
 import { type History, silences } from "../history.ts";
-import { type Entry, type Finding, groupBy } from "../journal.ts";
+import { type Entry, type Finding } from "../journal.ts";
 import { goProgram } from "../prepare.ts";
 import { runClient, type Witness } from "./witness.ts";
 
@@ -66,7 +66,7 @@ function checkValues(history: History, operations: readonly Operation[]): Findin
     // A write with an unknown outcome that nobody saw in this life may as well not have happened in
     // it.
     const relevant = life.filter((each) => !each.error || found.has(each.value ?? "none"));
-    return [...groupBy(relevant, ({ key }) => key).values()];
+    return [...Map.groupBy(relevant, ({ key }) => key).values()];
   });
   return findMisfits(history, lives, "P1");
 }
@@ -118,7 +118,7 @@ function checkRevisions(operations: readonly Operation[]): Finding[] {
 
 function checkService(history: History, operations: readonly Operation[]): Finding[] {
   const { clients, members } = history.hosts;
-  const done = groupBy(
+  const done = Map.groupBy(
     operations.filter(({ error }) => error === undefined),
     ({ host, member, kind }) => `${host} ${member} ${kind}`,
   );

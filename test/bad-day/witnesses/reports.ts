@@ -9,7 +9,7 @@ import { Prometheus } from "../../support/prometheus.ts";
 import type { Day } from "../day.ts";
 import { type History, seconds, type Span } from "../history.ts";
 import { operator } from "../hosts.ts";
-import { type AnyEntry, type Entry, type Finding, groupBy, now } from "../journal.ts";
+import { type AnyEntry, type Entry, type Finding, now } from "../journal.ts";
 import { prometheusSettingsOf } from "../platform.ts";
 import { examine, findUnnamed, namedWithinMillis, tolerated } from "./doctor.ts";
 import type { Witness } from "./witness.ts";
@@ -55,14 +55,15 @@ function findUnreported({ journal, hosts }: History, all: readonly Report[]): Fi
     return error !== undefined || (source === "registers" && at - Number(call) > slowMillis);
   };
   const harms = (journal.entries as AnyEntry[]).filter(isHarm);
-  return [...groupBy(harms, ({ source, host }) => `${source} on ${host}`)].flatMap(([who, own]) =>
-    runsOf(own).flatMap(({ begin, end }) => {
-      const dueMillis = begin + namedWithinMillis;
-      const isReported = all.some(({ at }) => at >= begin && at <= dueMillis);
-      if (end <= dueMillis || isReported) return [];
-      const says = `${who} was harmed from ${seconds(begin)} to ${seconds(end)}, and nothing was reported within a minute`;
-      return { at: dueMillis, says, evidence: own.filter(({ at }) => at === begin) };
-    }),
+  return [...Map.groupBy(harms, ({ source, host }) => `${source} on ${host}`)].flatMap(
+    ([who, own]) =>
+      runsOf(own).flatMap(({ begin, end }) => {
+        const dueMillis = begin + namedWithinMillis;
+        const isReported = all.some(({ at }) => at >= begin && at <= dueMillis);
+        if (end <= dueMillis || isReported) return [];
+        const says = `${who} was harmed from ${seconds(begin)} to ${seconds(end)}, and nothing was reported within a minute`;
+        return { at: dueMillis, says, evidence: own.filter(({ at }) => at === begin) };
+      }),
   );
 }
 

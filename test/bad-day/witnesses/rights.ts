@@ -6,7 +6,7 @@
  */
 import { type History, silences } from "../history.ts";
 import { aggregatorUrlOf, clientUrlOf, type Hosts, operator } from "../hosts.ts";
-import { type Entry, type Finding, groupBy } from "../journal.ts";
+import { type Entry, type Finding } from "../journal.ts";
 import { goProgram } from "../prepare.ts";
 import { runClient, type Witness } from "./witness.ts";
 
@@ -36,12 +36,12 @@ export const rights: Witness = {
   },
   check(history, name) {
     const attempts = history.journal.of<Attempt>(name, "granted", "denied", "failed");
-    const byHost = groupBy(attempts, (each) => hostOf(history.hosts, each));
+    const byHost = Map.groupBy(attempts, (each) => hostOf(history.hosts, each));
     return history.hosts.all.flatMap((host) => {
       const own = byHost.get(host);
       if (own === undefined)
         return { at: history.watched.end, says: `nobody tried ${host}`, evidence: [] };
-      const alike = groupBy(own, ({ caller, what, isAllowed }) => {
+      const alike = Map.groupBy(own, ({ caller, what, isAllowed }) => {
         return `${isAllowed ? "allowed" : "forbidden"} ${what} of ${caller} at ${host}`;
       });
       return [...alike].flatMap(([what, series]) => judge(history, host, what, series));

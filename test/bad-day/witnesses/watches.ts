@@ -3,7 +3,7 @@
  * gap (W1 to W3), are those that were written (W7), and keep coming (W11).
  */
 import { type History, silences } from "../history.ts";
-import { type Entry, type Finding, groupBy } from "../journal.ts";
+import { type Entry, type Finding } from "../journal.ts";
 import { goProgram } from "../prepare.ts";
 import { operationsOf } from "./registers.ts";
 import { runClient, type Witness } from "./witness.ts";
@@ -33,7 +33,7 @@ export const watches: Witness = {
       ...operationsOf(history).filter((each) => !each.error && each.found === undefined),
       ...told.filter(({ kind }) => kind === "event"),
     ] as Told[];
-    const byRevision = [...groupBy(changes, ({ revision }) => String(revision)).values()];
+    const byRevision = [...Map.groupBy(changes, ({ revision }) => String(revision)).values()];
     const known = byRevision.flatMap(([first]) => first ?? []);
     known.sort((one, other) => one.revision - other.revision);
     return [

@@ -74,8 +74,7 @@ function majorityOf(groups: readonly Group[], cluster: JudgedCluster): Group {
 }
 
 function groupBy(digests: Group, hashOf: (each: MemberDigest) => string | undefined): Group[] {
-  const hashes = [...new Set(digests.map(hashOf))];
-  return hashes.map((hash) => digests.filter((each) => hashOf(each) === hash));
+  return [...Map.groupBy(digests, hashOf).values()];
 }
 
 function largestOf(groups: readonly Group[]): readonly Group[] {

@@ -16,15 +16,7 @@
  * silent. An id lives and dies with its disk, so a member that returns empty is a stranger to the
  * cluster: it cannot vote a second time, or vote without the entries that it acknowledged.
  */
-import {
-  type Clock,
-  type Logger,
-  messageOf,
-  sleep,
-  type Timers,
-  deferred,
-  within,
-} from "@quorate/platform";
+import { type Clock, type Logger, messageOf, sleep, type Timers, within } from "@quorate/platform";
 import { computeClusterId } from "@quorate/state-machine";
 import type { Bootstrap } from "../storage.ts";
 import type {
@@ -150,7 +142,7 @@ export class Joiner {
   async #askAll(id: bigint): Promise<readonly Outcome[]> {
     const urls = new Set([...this.#options.joinUrls, ...this.#diallers]);
     const outcomes: Outcome[] = [];
-    const enough = deferred();
+    const enough = Promise.withResolvers<void>();
     const all = Promise.all(
       [...urls].map(async (url) => {
         const outcome = await this.#ask(url, id, undefined);

@@ -2,7 +2,7 @@
  * The state on its way between members: streams a compact copy to a peer, and prepares a received
  * one (see `snapshot-receiver.ts`) to become the database.
  */
-import { type FileSystem, LinkedSignal, nextTurn, onAbort, type Timers } from "@quorate/platform";
+import { type FileSystem, nextTurn, onAbort, type Timers } from "@quorate/platform";
 import { encodeMessage, toLogIndex, toMemberId, toTerm, type SnapshotMessage } from "@quorate/raft";
 import type { StateMachine, StateMachineSnapshot } from "@quorate/state-machine";
 import { verifySnapshot } from "@quorate/wal";
@@ -24,7 +24,7 @@ export async function sendState(
   const snapshot = await state.openSnapshot();
   const { content } = snapshot;
   const cancelled = new AbortController();
-  using linked = new LinkedSignal(source.signal, cancelled.signal);
+  const signal = AbortSignal.any([source.signal, cancelled.signal]);
   const keepSending = onAbort(content.signal, () => cancelled.abort());
   async function* chunks(): AsyncGenerator<Uint8Array> {
     for (const chunk of content.chunks()) {
@@ -41,7 +41,7 @@ export async function sendState(
       sizeBytes: snapshot.sizeBytes,
       chunks: chunks(),
     };
-    await transport.sendSnapshot(message.to, outgoing, linked.signal);
+    await transport.sendSnapshot(message.to, outgoing, signal);
   } catch (error) {
     throw cancelled.signal.aborted ? content.signal.reason : error;
   } finally {
