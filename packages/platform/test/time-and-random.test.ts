@@ -1,7 +1,7 @@
 /** Time and randomness, real and simulated. */
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { deferred, NodeClock, NodeRandom, NodeTimers, type Random, within } from "../src/index.ts";
+import { NodeClock, NodeRandom, NodeTimers, type Random, within } from "../src/index.ts";
 import {
   SeededRandom,
   SimClock,
@@ -193,7 +193,7 @@ describe("SeededRandom", () => {
 test("within ends with the work, the limit or the signal, and leaves no timer", async () => {
   const scheduler = new SimScheduler();
   const timers = new SimTimers(scheduler);
-  const never = deferred().promise;
+  const never = Promise.withResolvers<void>().promise;
   assert.equal(await within(timers, 10, Promise.resolve(7)), 7);
   await assert.rejects(within(timers, 10, Promise.reject(new Error("failed"))), /failed/);
   assert.equal(await within(timers, 10, Promise.resolve(7), AbortSignal.abort()), undefined);

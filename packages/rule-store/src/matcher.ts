@@ -1,6 +1,5 @@
 import { type Client, FirstRead } from "@quorate/client";
 import { predict, type Prediction, type SeriesType } from "@quorate/planner";
-import { deferred } from "@quorate/platform";
 import {
   CompiledRules,
   defaultNamespace,
@@ -166,7 +165,7 @@ export class Matcher implements AsyncDisposable {
     this.#client = client;
     this.#delayMillis = options.propagationDelayMillis ?? 60_000;
     this.#cache = new RecentMap(options.maxCachedMatches ?? 200_000);
-    const { promise, resolve: settle } = deferred();
+    const { promise, resolve: settle } = Promise.withResolvers<void>();
     const keys = { ...m3Keys(), ...options.keys };
     const prefix = commonPrefix(keys.namespaces, keys.ruleSetPrefix);
     const [prefixes, flag] = prefix.startsWith("_kv/") ? [["_kv/"], ["--rules"]] : [[prefix]];

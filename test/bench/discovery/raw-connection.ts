@@ -1,5 +1,4 @@
 import { connect, type Socket } from "node:net";
-import { deferred } from "@quorate/platform";
 
 /** All connections read into it, one after the other. */
 const buffer = Buffer.alloc(256 * 1024);
@@ -8,7 +7,7 @@ const buffer = Buffer.alloc(256 * 1024);
 export class RawConnection {
   readonly #socket: Socket;
   readonly #headers: string;
-  #response = deferred<{ readonly index: number }>();
+  #response = Promise.withResolvers<{ readonly index: number }>();
   #index = 0;
   #missingBytes = 0;
 
@@ -25,7 +24,7 @@ export class RawConnection {
 
   /** Resolves when the last byte of the response has arrived. */
   get(path: string): Promise<{ readonly index: number }> {
-    this.#response = deferred();
+    this.#response = Promise.withResolvers();
     this.#socket.write(`GET ${path} HTTP/1.1\r\n${this.#headers}\r\n`);
     return this.#response.promise;
   }

@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { describe, it } from "node:test";
 import { gzipSync } from "node:zlib";
-import { deferred } from "@quorate/platform";
 import type { BidiStream, RpcMethod, RpcStream } from "../../../packages/grpc/src/rpc-server.ts";
 import { StatusCode } from "../../../packages/grpc/src/status-code.ts";
 import type { Run } from "./harness.ts";
@@ -114,7 +113,7 @@ function describeMessages(run: Run): void {
     });
 
     it("that are many and tiny in one frame arrive one by one, also after a pause", async () => {
-      const opened = deferred<BidiStream>();
+      const opened = Promise.withResolvers<BidiStream>();
       let received = 0;
       const counting = bidi((stream) => {
         stream.pause();
@@ -142,8 +141,8 @@ function describeBackPressure(run: Run): void {
   describe("back-pressure", () => {
     it("of a slow reader stops the writer, shows the backlog and lets it continue", async () => {
       const message = Buffer.alloc(16_384);
-      const stopped = deferred<number>();
-      const drained = deferred<number>();
+      const stopped = Promise.withResolvers<number>();
+      const drained = Promise.withResolvers<number>();
       let written = 0;
       const flood = serverStream((_request, stream) => {
         let drains = 0;
@@ -189,7 +188,7 @@ function describeBackPressure(run: Run): void {
     });
 
     it("of the handler holds messages and half close back until it resumes", async () => {
-      const opened = deferred<BidiStream>();
+      const opened = Promise.withResolvers<BidiStream>();
       const seen: string[] = [];
       const slow = bidi((stream) => {
         stream.onMessage((message) => {
@@ -220,7 +219,7 @@ function describeBackPressure(run: Run): void {
     });
 
     it("that ends within the listener that began it, or soon, loses nothing", async () => {
-      const opened = deferred<BidiStream>();
+      const opened = Promise.withResolvers<BidiStream>();
       const seen: string[] = [];
       const nervous = bidi((stream) => {
         stream.pause();
@@ -257,8 +256,8 @@ function describeBackPressure(run: Run): void {
 function describeStreamEnds(run: Run): void {
   describe("the end of a stream", () => {
     const hanging = () => {
-      const opened = deferred<BidiStream>();
-      const cancelled = deferred();
+      const opened = Promise.withResolvers<BidiStream>();
+      const cancelled = Promise.withResolvers<void>();
       const method = bidi((stream) => {
         stream.onCancel(() => cancelled.resolve());
         stream.write([bytes("hello")]);
@@ -336,7 +335,7 @@ function describeStreamEnds(run: Run): void {
 
   describe("close", () => {
     it("lets calls under way finish and takes no new ones", async () => {
-      const begun = deferred<() => void>();
+      const begun = Promise.withResolvers<() => void>();
       const held: RpcMethod = {
         kind: "unary",
         path,
@@ -356,8 +355,8 @@ function describeStreamEnds(run: Run): void {
     });
 
     it("ends remaining calls at the deadline with UNAVAILABLE, so that clients go elsewhere", async () => {
-      const opened = deferred<BidiStream>();
-      const cancelled = deferred();
+      const opened = Promise.withResolvers<BidiStream>();
+      const cancelled = Promise.withResolvers<void>();
       const method = bidi((stream) => {
         stream.onCancel(() => cancelled.resolve());
         opened.resolve(stream);

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { gzipSync } from "node:zlib";
-import { deferred } from "@quorate/platform";
 import type { RpcMethod, UnaryCall, UnaryHandler } from "../../../packages/grpc/src/rpc-server.ts";
 import { StatusCode } from "../../../packages/grpc/src/status-code.ts";
 import type { Run } from "./harness.ts";
@@ -109,8 +108,8 @@ function describeAnswers(run: Run): void {
 function describeCancel(run: Run): void {
   describe("abandoned unary calls", () => {
     const hanging = () => {
-      const begun = deferred<UnaryCall>();
-      const cancelled = deferred();
+      const begun = Promise.withResolvers<UnaryCall>();
+      const cancelled = Promise.withResolvers<void>();
       const method = unary((_request, call) => {
         call.onCancel(() => cancelled.resolve());
         begun.resolve(call);

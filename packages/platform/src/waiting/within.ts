@@ -1,5 +1,4 @@
 import type { Timers } from "../clock.ts";
-import { deferred } from "./deferred.ts";
 import { onAbort } from "./on-abort.ts";
 
 /**
@@ -13,7 +12,7 @@ export function within<Result>(
   work: Promise<Result>,
   signal?: AbortSignal,
 ): Promise<Result | undefined> {
-  const { promise, resolve, reject } = deferred<Result | undefined>();
+  const { promise, resolve, reject } = Promise.withResolvers<Result | undefined>();
   const timer = timers.setTimer(Math.max(limitMillis, 0), () => resolve(undefined));
   const stopWaiting = onAbort(signal, () => resolve(undefined));
   if (signal?.aborted === true) resolve(undefined);

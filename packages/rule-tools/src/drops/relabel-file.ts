@@ -49,7 +49,7 @@ export function seriesOf(metrics: readonly Counted[]): number {
  */
 function entriesOf(metrics: readonly Counted[]): readonly (readonly Counted[])[] {
   const least = seriesOf(metrics) / 100;
-  const byWord = [...groupBy(metrics, ({ name }) => name.split(/[_.:]/)[0]).values()];
+  const byWord = [...Map.groupBy(metrics, ({ name }) => name.split(/[_.:]/)[0]).values()];
   const groups = [
     ...byWord.filter((group) => seriesOf(group) >= least),
     byWord.filter((group) => seriesOf(group) < least).flat(),
@@ -76,21 +76,11 @@ function savingText(entry: readonly Counted[]): string {
  */
 function patternOf(names: readonly (readonly string[])[]): string {
   const branches = Array.from(
-    groupBy(names, ([first]) => first),
+    Map.groupBy(names, ([first]) => first),
     ([first, group]) =>
       first === undefined ? "" : escaped(first) + patternOf(group.map((words) => words.slice(1))),
   );
   return branches.length === 1 ? branches.join("") : `(?:${branches.join("|")})`;
-}
-
-function groupBy<T, Key>(all: readonly T[], keyOf: (each: T) => Key): ReadonlyMap<Key, T[]> {
-  const groups = new Map<Key, T[]>();
-  for (const each of all) {
-    const group = groups.get(keyOf(each)) ?? [];
-    group.push(each);
-    groups.set(keyOf(each), group);
-  }
-  return groups;
 }
 
 /** Escapes a text for RE2, so that it also needs no escapes between the single quotes of YAML. */

@@ -7,7 +7,6 @@ import {
   type RuleSet,
   type RuleSnapshot,
 } from "../model.ts";
-import { groupBy } from "./group-by.ts";
 import { versionsInForce } from "./in-force.ts";
 import { type RuleKind } from "./rule-change.ts";
 
@@ -67,7 +66,7 @@ export function historyOf(ruleSet: RuleSet): HistoryEntry[] {
   for (const rule of ruleSet.budgets ?? []) {
     for (const entry of entriesOf(rule)) add({ kind: "budget", ...entry });
   }
-  return [...groupBy(entries, ({ to }) => to.lastUpdatedAtNanos)]
+  return [...Map.groupBy(entries, ({ to }) => to.lastUpdatedAtNanos)]
     .sort(([a], [b]) => Number(b - a))
     .map(([atNanos, rules]) => ({
       atNanos,
@@ -142,7 +141,7 @@ function* entriesOf<Snapshot extends RuleSnapshot>(
   rule: Rule<Snapshot>,
 ): Generator<Omit<RuleHistoryEntryOf<RuleKind, Snapshot>, "kind">> {
   let from: Snapshot | undefined;
-  for (const made of groupBy(rule.snapshots, (each) => each.lastUpdatedAtNanos).values()) {
+  for (const made of Map.groupBy(rule.snapshots, (each) => each.lastUpdatedAtNanos).values()) {
     // A change may repeat versions that were scheduled before it: see ChangeOptions.scheduled.
     const to = made.findLast((snapshot) => snapshot.cutoverNanos === made[0]?.cutoverNanos);
     if (to === undefined) continue;
