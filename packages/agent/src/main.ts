@@ -22,7 +22,7 @@ async function createService(options: AgentOptions, logger: Logger): Promise<Ser
     runtime: { createChannel: createHttp2Channel },
     ...(tracing && { tracer: tracing.tracer }),
   });
-  tuneV8(48 * 1024 * 1024, "light");
+  tuneV8(48 * 1024 * 1024);
   let agent: Agent | undefined;
   return {
     waitsFor: "the catalog in the store",

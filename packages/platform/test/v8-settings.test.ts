@@ -4,7 +4,7 @@ import { ChildProgram } from "../../../test/support/child-program.ts";
 
 const fill =
   "for (const kept = []; kept.length < 2_000; await turn()) kept.push(Array(10_000).fill(0));";
-/** A collection that shrinks the space in Node 24, and frees one of its two halves. */
+/** A collection that shrinks the space, and frees one of its two halves. */
 const shrink = 'gc({ type: "major", execution: "sync", flavor: "last-resort" }); await turn();';
 
 for (const [name, call, maxMebibytes, ...more] of [
@@ -23,7 +23,7 @@ for (const [name, call, maxMebibytes, ...more] of [
       ${fill}
       const space = getHeapSpaceStatistics().find((each) => each.space_name === "new_space");
       console.log(String(space.space_size / 2 ** 20));`;
-    // V8's limit is that of Node 24.
+    // V8's own limit must lie above ours.
     const flags = ["--max-semi-space-size=64", ...more, "--input-type=module", "--eval", program];
     const { stdout, stderr } = await ChildProgram.run(process.execPath, flags);
     assert.ok(Number.parseFloat(stdout) <= maxMebibytes, `${stdout} MiB ${stderr}`);

@@ -1,4 +1,4 @@
-/** Any value but an empty one turns off V8 flags, the code cache and private fields of sockets. */
+/** Any value but an empty one turns off V8 flags and private fields of sockets. */
 export const noInternalsVariable = "QUORATE_NO_NODE_INTERNALS";
 
 /** False if the user has set {@link noInternalsVariable}, as for a Node whose internals changed. */
