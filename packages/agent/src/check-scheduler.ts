@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import { LinkedSignal, messageOf, randomMillis, sleep } from "@quorate/platform";
+import { messageOf, randomMillis, sleep } from "@quorate/platform";
 import {
   type Check,
   type CheckDefinition,
@@ -109,8 +109,8 @@ export class CheckScheduler {
 
   async #probe(run: Run, timeoutMillis: number): Promise<ProbeResult> {
     using deadline = new ProbeDeadline(this.#local.catalog.client.runtime, timeoutMillis);
-    using either = new LinkedSignal(deadline.signal, run.signal);
-    const result = await this.#parts.prober.probe(run.id, run.probe, either.signal);
+    const either = AbortSignal.any([deadline.signal, run.signal]);
+    const result = await this.#parts.prober.probe(run.id, run.probe, either);
     const isDoubtful = result.status === "critical" && deadline.hasStalled;
     run.excusedCount = isDoubtful ? run.excusedCount + 1 : 0;
     if (!isDoubtful || run.excusedCount > excusedMax) return result;

@@ -11,7 +11,7 @@ import {
   tlsFailureOf,
   TransportError,
 } from "@quorate/client";
-import { Deadline, LinkedSignal, type Logger, messageOf, sleep, within } from "@quorate/platform";
+import { Deadline, type Logger, messageOf, sleep, within } from "@quorate/platform";
 import { type Registration, type RegistrationEvent, Registry } from "@quorate/recipes";
 import { firstAddress } from "@quorate/registry";
 import { Matcher, type MatcherOptions } from "@quorate/rule-store";
@@ -254,9 +254,9 @@ export class App implements AsyncDisposable {
     const { timers } = this.client.runtime;
     using deadline = new Deadline(timers, deadlineMillis);
     using drainDeadline = new Deadline(timers, 0.75 * deadlineMillis);
-    using over = new LinkedSignal(deadline.signal, signal);
-    using drained = new LinkedSignal(drainDeadline.signal, signal);
-    const limits = { deadlineMillis: deadlineMillis / 4, signal: over.signal };
+    const over = AbortSignal.any([deadline.signal, signal].filter((each) => each !== undefined));
+    const drained = AbortSignal.any([drainDeadline.signal, signal].filter((each) => each !== undefined));
+    const limits = { deadlineMillis: deadlineMillis / 4, signal: over };
     this.#owners.resign();
     // Callers then close their connections themselves, and none sends a request on one that the
     // server closes.
@@ -265,9 +265,9 @@ export class App implements AsyncDisposable {
     );
     if (this.#registration !== undefined) {
       await this.#registration.close(limits);
-      await sleep(timers, Math.min(noticeMillis, limits.deadlineMillis), over.signal);
+      await sleep(timers, Math.min(noticeMillis, limits.deadlineMillis), over);
     }
-    if (server !== undefined) await this.#drain(server, deadlineMillis / 2, drained.signal);
+    if (server !== undefined) await this.#drain(server, deadlineMillis / 2, drained);
     await this.#owners.close(limits);
     this.#disconnect();
   }

@@ -17,18 +17,7 @@ import {
   isRefusal,
   type Txn,
 } from "@quorate/client";
-import {
-  Backoff,
-  codeOf,
-  Deadline,
-  deferred,
-  inBackground,
-  LinkedSignal,
-  type Logger,
-  messageOf,
-  sleep,
-  within,
-} from "@quorate/platform";
+import { Backoff, codeOf, Deadline, inBackground, type Logger, messageOf, sleep, within } from "@quorate/platform";
 import {
   Election,
   Mutex,
@@ -142,14 +131,13 @@ export class Owners {
       );
     using deadline =
       deadlineMillis === undefined ? undefined : new Deadline(timers, deadlineMillis);
-    using ended = new LinkedSignal(options.signal, this.#closed.signal);
-    using waiting = new LinkedSignal(ended.signal, deadline?.signal);
-    const { signal } = waiting;
+    const ended = AbortSignal.any([options.signal, this.#closed.signal].filter((each) => each !== undefined));
+    const signal = AbortSignal.any([ended, deadline?.signal].filter((each) => each !== undefined));
     const run = async (lock: Ownership): Promise<Result> => {
       const seconds = (clock.monotonicMillis() - askedMillis) / 1_000;
       this.#metrics.add("quorate_client_locks_total", {});
       this.#metrics.add("quorate_client_lock_wait_seconds_total", {}, seconds);
-      const result = await work(ownedOf(lock, new LinkedSignal(lock.lost, ended.signal).signal));
+      const result = await work(ownedOf(lock, AbortSignal.any([lock.lost, ended])));
       // Another holder may have run at the same time, so the result must not be reported as a
       // success.
       if (!lock.isHeld()) throw lock.lost.reason;
@@ -180,12 +168,12 @@ export class Owners {
     const election = new Election(this.#client, name);
     this.#check(`campaign for "${name}"`, name, work);
     checkOptions(`campaign for "${name}"`, options, { signal: true, value: true });
-    using ended = new LinkedSignal(options.signal, this.#resigned.signal);
-    const { promise, resolve, reject } = deferred();
+    const ended = AbortSignal.any([options.signal, this.#resigned.signal].filter((each) => each !== undefined));
+    const { promise, resolve, reject } = Promise.withResolvers<void>();
     this.#elections.add(name);
     this.#metrics.set("quorate_client_leader", { election: name }, 0);
     inBackground(this.#client.runtime, () =>
-      this.#campaign(election, work, options.value, ended.signal).then(resolve, reject),
+      this.#campaign(election, work, options.value, ended).then(resolve, reject),
     );
     await promise.finally(() => this.#elections.delete(name));
   }
@@ -236,18 +224,16 @@ export class Owners {
       });
     const run = async (leadership: Ownership): Promise<void> => {
       isAdmitted = true;
-      // Deliberately not disposed: the release must still abort whatever failed work has left
-      // running.
-      const stop = new LinkedSignal(leadership.lost, signal);
+      const stop = AbortSignal.any([leadership.lost, signal]);
       const show = (flag: number) =>
         this.#metrics.set("quorate_client_leader", { election: name }, flag);
-      stop.signal.addEventListener("abort", () => show(0));
+      stop.addEventListener("abort", () => show(0));
       show(1);
       try {
-        await work(ownedOf(leadership, stop.signal));
+        await work(ownedOf(leadership, stop));
         // Stay the leader after the work returns, since it may only have started something, such as
         // a timer.
-        while (await sleep(timers, foreverMillis, stop.signal));
+        while (await sleep(timers, foreverMillis, stop));
       } catch (error) {
         if (!stop.aborted) throw error;
       }
@@ -316,14 +302,14 @@ export class Owners {
     { lost, key }: Ownership,
     signal: AbortSignal,
   ): Promise<void> {
-    using waiting = new LinkedSignal(lost, signal);
+    const waiting = AbortSignal.any([lost, signal]);
     const hasEnded = earlier.then(() => true);
     while (
       !(await within(
         this.#client.runtime.timers,
         this.#ttlSeconds * 1_000,
         hasEnded,
-        waiting.signal,
+        waiting,
       )) &&
       !waiting.aborted
     )
@@ -331,7 +317,7 @@ export class Owners {
   }
 
   async #run<Result>({ name, kind, run }: Job<Result>, ownership: Ownership): Promise<Result> {
-    const { promise, resolve } = deferred();
+    const { promise, resolve } = Promise.withResolvers<void>();
     this.#running.set(name, promise);
     const onLost = (): void => {
       this.#metrics.add("quorate_client_losses_total", { kind });
@@ -349,9 +335,9 @@ export class Owners {
   }
 
   async #release(ownership: Ownership, signal?: AbortSignal): Promise<void> {
-    using waiting = new LinkedSignal(ownership.session.lost, signal);
+    const waiting = AbortSignal.any([ownership.session.lost, signal].filter((each) => each !== undefined));
     const released = Promise.resolve(ownership[Symbol.asyncDispose]());
-    await within(this.#client.runtime.timers, releaseMillis, released, waiting.signal);
+    await within(this.#client.runtime.timers, releaseMillis, released, waiting);
   }
 }
 

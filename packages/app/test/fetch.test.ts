@@ -14,7 +14,6 @@ import {
 } from "@opentelemetry/sdk-trace";
 import * as all from "@quorate/app";
 import * as ofClient from "@quorate/client";
-import { deferred } from "@quorate/platform";
 import * as ofRecipes from "@quorate/recipes";
 import { startMemberInProcess } from "../../../test/support/member-in-process.ts";
 import { TcpProxy } from "../../../test/support/tcp-proxy.ts";
@@ -145,7 +144,7 @@ test("an instance that responds with 503, or whose request is aborted late, is a
 });
 
 test("a request that its caller gives up or spoils does not count against an instance that responds", async () => {
-  let arrived = deferred();
+  let arrived = Promise.withResolvers<void>();
   const handle: RequestListener = ({ url }, response) => {
     if (url === "/slow") arrived.resolve();
     else response.end();
@@ -159,7 +158,7 @@ test("a request that its caller gives up or spoils does not count against an ins
   const near = service.instances[0]?.app.registration?.instance.address;
   const isNear = async () => new URL((await app.fetch("http://zoned/")).url).host === near;
   const fail = async (init: RequestInit, spoil: () => unknown): Promise<void> => {
-    arrived = deferred();
+    arrived = Promise.withResolvers();
     const failed = assert.rejects(app.fetch("http://zoned/slow", init));
     await arrived.promise;
     await spoil();
@@ -218,8 +217,8 @@ test("fetch chooses by tag, and prefers its own zone while an instance there res
 });
 
 test("closing deregisters, and then lets a request finish that takes a lock", async () => {
-  const arrived = deferred();
-  const mayEnd = deferred();
+  const arrived = Promise.withResolvers<void>();
+  const mayEnd = Promise.withResolvers<void>();
   await using service = await serve("slow", "a", (_request, response) => {
     arrived.resolve();
     void mayEnd.promise.then(() => app.withLock("slow", () => response.end("done")));
@@ -247,7 +246,7 @@ test("a caller's calls are below its span, and those in the background are not",
     spanProcessors: [new SimpleSpanProcessor({ exporter })],
   }).getTracer("test");
   const span = tracer.startSpan("request");
-  const led = deferred();
+  const led = Promise.withResolvers<void>();
   await using app = await context.with(trace.setSpan(context.active(), span), async () => {
     const own = await all.join({ ...usual, tracer, service: "traced", port: 80 });
     await own.withLock("traced", () => undefined);

@@ -4,7 +4,6 @@ import { once } from "node:events";
 import { test } from "node:test";
 import { type App, join, type Owned } from "@quorate/app";
 import { connect } from "@quorate/client";
-import { deferred } from "@quorate/platform";
 import {
   SeededRandom,
   SimClock,
@@ -86,7 +85,7 @@ test("a leader whose work throws is logged, and lets another lead", async () => 
 test("work that has lost its lock is told, fails, and never overlaps with the next", async () => {
   const { store, pass, open, keys } = start();
   const app = await open();
-  const mayEnd = deferred();
+  const mayEnd = Promise.withResolvers<void>();
   const events = [] as string[];
   const first = app.withLock("invoices", async ({ signal }) => {
     signal.addEventListener("abort", () => events.push("told"));
@@ -121,7 +120,7 @@ test("a wait that ends says who has the lock, or that the store is away; ifFree 
   const { store, pass, open, keys, warnings } = start();
   const one = await open({ service: "cart", id: "1", port: 80 });
   const other = await open();
-  const mayEnd = deferred();
+  const mayEnd = Promise.withResolvers<void>();
   const held = one.withLock("invoices", () => mayEnd.promise, { ifFree: true });
   await pass(100);
   const holderFor = async (app: App, options: object, millis: number) => {
@@ -176,7 +175,7 @@ test("an instance that starts unready is registered only once it is healthy", as
 test("closing deregisters and resigns first, and waits for work under locks", async () => {
   const { pass, open, keys } = start();
   const app = await open({ service: "cart", port: 80, address: "::1" });
-  const mayEnd = deferred();
+  const mayEnd = Promise.withResolvers<void>();
   assert.equal(app.registration?.instance.address, "[::1]:80");
   void app.lead("reporter", () => undefined);
   const work = app.withLock("invoices", ({ signal }) => mayEnd.promise.then(() => signal.aborted));

@@ -11,7 +11,7 @@ import * as grpc from "@grpc/grpc-js";
 import { propagation, SpanStatusCode, trace, type Span, type Tracer } from "@opentelemetry/api";
 import { services, wireErrors, type WireError, type WireErrorCode } from "@quorate/api";
 import { ClientClosedError, connect, createHttp2Channel, type TlsOptions } from "@quorate/client";
-import { deferred, NodeClock, NodeRandom, NodeTimers, sleep } from "@quorate/platform";
+import { NodeClock, NodeRandom, NodeTimers, sleep } from "@quorate/platform";
 
 import { TcpProxy } from "../../../test/support/tcp-proxy.ts";
 import { CallError, type Channel } from "../src/endpoints/channel.ts";
@@ -125,8 +125,8 @@ testChannels(
 );
 
 test("A stream is no success if its connection breaks before its last messages are read", async () => {
-  const paused = deferred();
-  const sent = deferred();
+  const paused = Promise.withResolvers<void>();
+  const sent = Promise.withResolvers<void>();
   await using server = await serving();
   server.onServerStream(services.maintenance.snapshot, async function* () {
     yield { blob: Uint8Array.of(1) };
@@ -496,7 +496,7 @@ testChannels(
   "An open stream keeps its connection when new calls get another one",
   async (runtime) => {
     const { watch } = services.watch;
-    const isGivenUp = deferred<void>();
+    const isGivenUp = Promise.withResolvers<void>();
     await using server = await new ScriptedServer()
       .on(range, () => new Promise(() => undefined))
       .onStream(watch, async (stream) => {
@@ -547,7 +547,7 @@ testChannels(
     const channel = openChannel(server.endpoint, runtime);
     assert.equal(await channel.connect(60_000, undefined), true);
     const ended = Array.from({ length: 5 }, async (_, microtasks) => {
-      const { promise, resolve } = deferred<unknown>();
+      const { promise, resolve } = Promise.withResolvers<unknown>();
       const listener = { onMessage: () => undefined, onEnd: resolve };
       const call = channel.bidiStream(watch.path, settings, listener);
       call.write(watch.encodeRequest({}));

@@ -13,7 +13,7 @@ import {
   connect,
   Mirror,
 } from "@quorate/client";
-import { deferred, within } from "@quorate/platform";
+import { within } from "@quorate/platform";
 import {
   SeededRandom,
   SimClock,
@@ -98,7 +98,7 @@ function start(given: Partial<Network>, options: Partial<ClientOptions> = {}, se
       connect: async (waitMillis, signal) => {
         if (network.state === "refusing") return false;
         if (opened === undefined) {
-          const { promise, resolve } = deferred<boolean>();
+          const { promise, resolve } = Promise.withResolvers<boolean>();
           opened = promise;
           counts.connections += 1;
           if (network.state === "up") timers.setTimer(network.connectMillis, () => resolve(true));

@@ -19,7 +19,6 @@ import {
   WatchCompactedError,
   type ClientOptions,
 } from "@quorate/client";
-import { deferred } from "@quorate/platform";
 
 import { connectTo, Refusal, ScriptedServer, type ScriptedStream } from "./scripted-server.ts";
 
@@ -131,7 +130,7 @@ test("A watch without a first response moves to another endpoint", async () => {
 });
 
 test("A compaction ends a watch and reports the oldest revision; a refusal ends only that watch", async () => {
-  const cancelled = deferred<bigint>();
+  const cancelled = Promise.withResolvers<bigint>();
   await using server = await scripted(async (stream) => {
     await create(stream);
     await nextCreate(stream);
@@ -310,7 +309,7 @@ test("An unread watch is parked, then resumed without a gap on the same stream",
 });
 
 test("A watch ends when its loop is left, its signal aborts or the client is closed", async () => {
-  const cancelled = deferred<bigint>();
+  const cancelled = Promise.withResolvers<bigint>();
   await using server = await scripted(async (stream) => {
     for (const watchId of [0n, 1n, 2n]) await create(stream, watchId);
     stream.send({ watchId: 0n, events: [putAt(8)] });
@@ -424,7 +423,7 @@ test("With RangeStream, further pages come from one stream, resumed where it bre
 });
 
 test("A reader that leaves early cancels the stream", async () => {
-  const over = deferred<unknown>();
+  const over = Promise.withResolvers<unknown>();
   await using server = await new ScriptedServer()
     .on(range, answer)
     .onServerStream(rangeStream, async function* (request, signal) {

@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { after, test } from "node:test";
 import { type Client, connect } from "@quorate/client";
-import { deferred } from "@quorate/platform";
 import { CatalogKeys } from "@quorate/registry";
 import { until } from "../../../test/support/deadline.ts";
 import { startMemberInProcess } from "../../../test/support/member-in-process.ts";
@@ -170,8 +169,8 @@ test("a revocation overtakes a change that hangs", async () => {
   await apply(token("a", ["p"]));
   const agent = await startAgent();
   await agent.callerOf("secret-a");
-  const reached = deferred<void>();
-  const released = deferred<void>();
+  const reached = Promise.withResolvers<void>();
+  const released = Promise.withResolvers<void>();
   const roleGrantPermission = () => (reached.resolve(), released.promise);
   const slow = replacing(store, { auth: replacing(store.auth, { roleGrantPermission }) });
   const hanging = apply(policy("p", keyRule("", "read")), slow);
@@ -272,7 +271,7 @@ test("an agent holds the tokens that it was sent, asks three times in 32 s, and 
   let nowMillis = 0;
   let calls = 0;
   let isAway = false;
-  let paused = deferred<() => void>();
+  let paused = Promise.withResolvers<() => void>();
   const { timers, clock } = store.runtime;
   const setTimer = (millis: number, wake: () => void) =>
     millis === 2_000
@@ -281,7 +280,7 @@ test("an agent holds the tokens that it was sent, asks three times in 32 s, and 
   const pass = async (seconds: number) => {
     for (let left = seconds; left > 0; left -= 2) {
       const wake = await paused.promise;
-      paused = deferred();
+      paused = Promise.withResolvers();
       nowMillis = nowMillis + 2_000;
       wake();
       await paused.promise;
@@ -372,8 +371,8 @@ test("an agent hears only of its own rows, and unknown secrets add few", async (
 test("rows that are forgotten during a reload do not come back with it", async () => {
   const { apply, rows: ofWriter } = open();
   await apply(token("a", []));
-  const reached = deferred<void>();
-  const released = deferred<void>();
+  const reached = Promise.withResolvers<void>();
+  const released = Promise.withResolvers<void>();
   let isSlow = false;
   const range: Client["range"] = async (...given) => {
     if (isSlow) {

@@ -2,7 +2,7 @@
 import { randomInt } from "node:crypto";
 import { createSocket } from "node:dgram";
 import { connect, isIP } from "node:net";
-import { type Clock, Deadline, LinkedSignal, onAbort, type Timers } from "@quorate/platform";
+import { type Clock, Deadline, onAbort, type Timers } from "@quorate/platform";
 import { headerBytes } from "./query.ts";
 import type { Transport } from "./response.ts";
 
@@ -61,10 +61,10 @@ export class Recursors {
       for (const server of this.#servers.toSorted((a, b) => isSuspect(a) - isSuspect(b))) {
         if (cancel.signal.aborted) break;
         using deadline = new Deadline(timers, recursorMillis);
-        using either = new LinkedSignal(deadline.signal, cancel.signal);
+        const either = AbortSignal.any([deadline.signal, cancel.signal]);
         const packet = Buffer.from(query);
         packet.writeUInt16BE(randomInt(0x1_0000));
-        const exchange = { packet, questionEnd, signal: either.signal };
+        const exchange = { packet, questionEnd, signal: either };
         const response = await (transport === "udp" ? askByUdp : askByTcp)(
           server.address,
           exchange,

@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { Duplex } from "node:stream";
 import { test } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
-import { deferred } from "@quorate/platform";
 import { SimScheduler, SimTimers } from "../../../test/support/sim/index.ts";
 import type { Responder } from "../src/responder.ts";
 import { connectionsMax, idleMillis, TcpConnections } from "../src/tcp-connections.ts";
@@ -42,7 +41,7 @@ test("queries are answered however they are split, also after the client's end",
 });
 
 test("a query for a recursor holds up no other, and is answered after the client's end", async () => {
-  const recursor = deferred<Buffer>();
+  const recursor = Promise.withResolvers<Buffer>();
   const { socket, received, send } = setUp(recursor.promise).connect();
   for (const part of ["\0\x01r\0\x01a", null]) await send(part);
   await turn(recursor.resolve(Buffer.from("R")));

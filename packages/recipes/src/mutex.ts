@@ -1,5 +1,5 @@
 import { callOptionNames, type CallOptions } from "@quorate/client";
-import { Deadline, LinkedSignal } from "@quorate/platform";
+import { Deadline } from "@quorate/platform";
 
 import { checkName, checkWait } from "./arguments.ts";
 import { WaitCancelledError } from "./errors.ts";
@@ -86,8 +86,8 @@ export class Mutex {
     const { timers } = session.client.runtime;
     using deadline =
       deadlineMillis === undefined ? undefined : new Deadline(timers, deadlineMillis);
-    using ended = new LinkedSignal(signal, deadline?.signal);
-    const { head } = await tryQueue(session, this.name, "", ended.signal, { admission: exclusive });
+    const ended = AbortSignal.any([signal, deadline?.signal].filter((each) => each !== undefined));
+    const { head } = await tryQueue(session, this.name, "", ended, { admission: exclusive });
     return head && new Lock(head);
   }
 

@@ -37,7 +37,7 @@ import {
   type RangeOptions,
   WatchCompactedError,
 } from "@quorate/client";
-import { inBackground, LinkedSignal, parseFields, sleep, within } from "@quorate/platform";
+import { inBackground, parseFields, sleep, within } from "@quorate/platform";
 
 import {
   AlreadyQueuedError,
@@ -196,7 +196,7 @@ async function createKey(
   const empty = ifEmpty === undefined ? ranges : [...ranges, queue];
   const reads = ranges.map((range) => op.get(range, { limit: 1 }));
   if (ifEmpty !== undefined) reads.push(op.get(queue, oldestFirst(ifEmpty.limit)));
-  using either = new LinkedSignal(signal, session.lost);
+  const either = AbortSignal.any([signal, session.lost].filter((each) => each !== undefined));
   for (;;) {
     assertWaiting(session, signal, `queue for "${name}"`);
     try {
@@ -205,7 +205,7 @@ async function createKey(
         .if(compare.missing(key), ...empty.map((range) => compare.createRevision(range, "==", 0)))
         .then(op.put(key, value, { lease: session.leaseId }))
         .else(op.get(key), ...reads)
-        .commit({ signal: either.signal });
+        .commit({ signal: either });
       if (joined.succeeded) return joined.revision;
       const [own, ...others] = joined.results;
       const [pair] = own.kvs;
@@ -222,7 +222,7 @@ async function createKey(
         assertWaiting(session, signal, `queue for "${name}"`);
         throw error;
       }
-      await sleep(session.client.runtime.timers, retryPauseMillis, either.signal);
+      await sleep(session.client.runtime.timers, retryPauseMillis, either);
     }
   }
 }
@@ -272,8 +272,8 @@ export function waitForHead(
     for (;;) {
       const { revision, blockers } = await look(place, signal, admission);
       if (blockers.length === 0) return { ...place, revision };
-      using either = new LinkedSignal(signal, session.lost);
-      const oldest = await readHead(session.client, prefix, { signal: either.signal }).catch(
+      const either = AbortSignal.any([signal, session.lost].filter((each) => each !== undefined));
+      const oldest = await readHead(session.client, prefix, { signal: either }).catch(
         () => undefined,
       );
       holder =
@@ -443,14 +443,14 @@ export async function look(
     limit,
     // Not keysOnly, because etcd 3.7 would omit the lease.
   } as const;
-  using either = new LinkedSignal(signal, session.lost);
+  const either = AbortSignal.any([signal, session.lost].filter((each) => each !== undefined));
   const read = session.client
     .txn()
     .then(op.get(key, { keysOnly: true }), op.get({ prefix }, newestOlder));
   const seen = await untilAvailable(
     session.client,
-    () => read.commit({ signal: either.signal }),
-    either.signal,
+    () => read.commit({ signal: either }),
+    either,
   );
   if (!seen.succeeded) throw new NotOwnerError("look at", key);
   const [own, older] = seen.results;
@@ -474,12 +474,12 @@ async function waitForChange(
 ): Promise<void> {
   const { session, key } = place;
   const over = new AbortController();
-  using either = new LinkedSignal(signal, session.lost, over.signal);
+  const either = AbortSignal.any([signal, session.lost, over.signal].filter((each) => each !== undefined));
   const options = {
     startRevision: revision + 1,
     only: "deletes",
     resumptions: true,
-    signal: either.signal,
+    signal: either,
   } as const;
   const awaited = new Set([key, ...blockers.map((blocker) => blocker.keyText())]);
   const deleted = async (watched: KeyRange): Promise<void> => {

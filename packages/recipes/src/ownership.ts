@@ -9,7 +9,7 @@ import {
   type Comparison,
   type Txn,
 } from "@quorate/client";
-import { inBackground, LinkedSignal, sleep } from "@quorate/platform";
+import { inBackground, sleep } from "@quorate/platform";
 
 import { OwnershipLostError, type OwnershipLoss } from "./errors.ts";
 import { abandonPlace, leaveQueue, type HeadPlace } from "./owner-queue.ts";
@@ -137,8 +137,7 @@ export class Ownership implements AsyncDisposable {
 
   /** Notices when somebody else removes the key, or when a restored store no longer has it. */
   async #watchKey(fromRevision: number): Promise<void> {
-    using over = new LinkedSignal(this.#lost.signal, this.client.closed);
-    const { signal } = over;
+    const signal = AbortSignal.any([this.#lost.signal, this.client.closed]);
     let revision: number | undefined = fromRevision;
     while (!signal.aborted) {
       try {

@@ -34,15 +34,7 @@ import {
   WatchCompactedError,
   type WatchEvent,
 } from "@quorate/client";
-import {
-  Backoff,
-  inBackground,
-  LinkedSignal,
-  messageOf,
-  onAbort,
-  sleep,
-  within,
-} from "@quorate/platform";
+import { Backoff, inBackground, messageOf, onAbort, sleep, within } from "@quorate/platform";
 
 import {
   InstanceConflictError,
@@ -338,8 +330,7 @@ export class Registration implements AsyncDisposable {
 
   /** Keeps the row registered until closed, and opens a new session whenever one is lost. */
   async #keep(first: Session, firstRevision: number): Promise<void> {
-    using linked = new LinkedSignal(this.#closed.signal, this.#client.closed);
-    const over = linked.signal;
+    const over = AbortSignal.any([this.#closed.signal, this.#client.closed]);
     let session: Session | undefined = first;
     let revision = firstRevision;
     const backoff = new Backoff(retryBounds, this.#client.runtime.random);
@@ -390,8 +381,7 @@ export class Registration implements AsyncDisposable {
    * the row over.
    */
   async #serve(session: Session, fromRevision: number): Promise<void> {
-    using linked = new LinkedSignal(session.lost, this.#closed.signal, this.#client.closed);
-    const { signal } = linked;
+    const signal = AbortSignal.any([session.lost, this.#closed.signal, this.#client.closed]);
     let revision = fromRevision;
     for (;;) {
       // The state of the row is unknown. Writing it also shows whether another process has it.
@@ -460,8 +450,7 @@ export class Registration implements AsyncDisposable {
 
   /** @param limits - Returns the deadline of the next call. */
   async #compareAndSet(session: Session, limits: () => CallOptions = () => ({})): Promise<number> {
-    using linked = new LinkedSignal(session.lost, this.#closed.signal);
-    const { signal } = linked;
+    const signal = AbortSignal.any([session.lost, this.#closed.signal]);
     const mayReplace = this.#writtenRevision === 0 && this.#options.onConflict !== "fail";
     const backoff = new Backoff(retryBounds, this.#client.runtime.random);
     for (;;) {
@@ -530,8 +519,7 @@ export class Registration implements AsyncDisposable {
   /** Deletes and restores the row according to the health check. */
   async #watchHealth(): Promise<void> {
     if (this.#options.health === undefined) return;
-    using linked = new LinkedSignal(this.#closed.signal, this.#client.closed);
-    const over = linked.signal;
+    const over = AbortSignal.any([this.#closed.signal, this.#client.closed]);
     while (!over.aborted) {
       const limitMillis = this.#writtenRevision === 0 ? startingMillis : Infinity;
       await sleep(this.#client.runtime.timers, Math.min(this.#intervalMillis, limitMillis), over);

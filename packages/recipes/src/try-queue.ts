@@ -11,7 +11,6 @@
  * joining, so these keys cannot keep each other in the queue, and the fastest caller is admitted.
  */
 import type { Bytes, KeyValue } from "@quorate/client";
-import { LinkedSignal } from "@quorate/platform";
 
 import { RecipeError } from "./errors.ts";
 import {
@@ -76,11 +75,11 @@ async function findBlocker(
   admission: Admission,
 ): Promise<KeyValue | undefined> {
   const { client } = session;
-  using either = new LinkedSignal(signal, session.lost);
+  const either = AbortSignal.any([signal, session.lost].filter((each) => each !== undefined));
   const read = () =>
-    readOldest(client, prefix, admission.limit, { signal: either.signal }, occupants);
+    readOldest(client, prefix, admission.limit, { signal: either }, occupants);
   try {
-    const { kvs } = await untilAvailable(client, read, either.signal);
+    const { kvs } = await untilAvailable(client, read, either);
     return findBlockers(session, prefix, kvs.toReversed(), admission).at(-1);
   } catch (error) {
     if (!(error instanceof RecipeError)) assertWaiting(session, signal, `wait for "${prefix}"`);

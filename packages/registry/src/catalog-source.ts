@@ -13,15 +13,7 @@ import {
   PartFollower,
   PartTable,
 } from "@quorate/client";
-import {
-  deferred,
-  FailureLog,
-  LinkedSignal,
-  messageOf,
-  onAbort,
-  sleep,
-  within,
-} from "@quorate/platform";
+import { FailureLog, messageOf, onAbort, sleep, within } from "@quorate/platform";
 import { CatalogError } from "./errors.ts";
 import type { ForeignRow } from "./foreign-rows.ts";
 import type { Row } from "./rows.ts";
@@ -97,7 +89,7 @@ export class CatalogSource {
   readonly #options: SourceOptions;
   readonly #wanted = new Map<string, Wanted>();
   readonly #closed = new AbortController();
-  readonly #started = deferred();
+  readonly #started = Promise.withResolvers<void>();
   #follower: PartFollower | undefined;
   #questions = 0;
   #newParts = 0;
@@ -303,7 +295,7 @@ export class CatalogSource {
       throw new CatalogError("outdated", `Cannot follow more than ${maxParts} services and nodes`);
     if (!this.#isUnserved) {
       if (wanted.loading === undefined) {
-        const { promise, resolve } = deferred<true>();
+        const { promise, resolve } = Promise.withResolvers<true>();
         const done = this.#awaitPart(part, promise).finally(() => (wanted.loading = undefined));
         wanted.loading = { done, end: () => resolve(true) };
       }
@@ -337,8 +329,8 @@ export class CatalogSource {
 
   async #keepDropping(): Promise<void> {
     const { runtime, closed } = this.#client;
-    using ended = new LinkedSignal(this.#closed.signal, closed);
-    while (await sleep(runtime.timers, 60_000, ended.signal)) {
+    const ended = AbortSignal.any([this.#closed.signal, closed]);
+    while (await sleep(runtime.timers, 60_000, ended)) {
       if (this.#isAway) continue;
       const idle = [...this.#wanted].filter(([part, wanted]) => {
         wanted.idleMinutes += 1;

@@ -8,7 +8,7 @@ import {
   Mirror,
   type MirrorUpdate,
 } from "@quorate/client";
-import { Deadline, LinkedSignal, sleep } from "@quorate/platform";
+import { Deadline, sleep } from "@quorate/platform";
 import { CatalogSource } from "./catalog-source.ts";
 import {
   foreignFormats,
@@ -278,11 +278,11 @@ export class Catalog implements Disposable {
       clusterChoice,
       closed,
     } = this.client;
-    using ended = new LinkedSignal(this.#closed.signal, closed);
+    const ended = AbortSignal.any([this.#closed.signal, closed]);
     clusterChoice.listen((isReplaced) => {
       if (isReplaced) this.#grace.noteAbsence(clock.monotonicMillis());
-    }, ended.signal);
-    while (await sleep(timers, 1_000, ended.signal))
+    }, ended);
+    while (await sleep(timers, 1_000, ended))
       this.#grace.noteAge(this.#lateMillis, clock.monotonicMillis());
   }
 

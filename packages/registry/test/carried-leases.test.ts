@@ -2,7 +2,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { catalogParts, connect, PartFollower, prefixEnd, toBytes } from "@quorate/client";
-import { deferred } from "@quorate/platform";
 import { SimClock, SimScheduler, SimTimers } from "../../../test/support/sim/index.ts";
 import { startMemberInProcess } from "../../../test/support/member-in-process.ts";
 import { LeaseRenewer } from "../src/lease-renewer.ts";
@@ -30,7 +29,7 @@ test("a probe renews only leases whose keys its user may write", async () => {
   await root.auth.authEnable({});
   const renewedBy = async (user: string): Promise<number[]> => {
     await using client = connect({ endpoints, auth: { user, password: user } });
-    const { promise, resolve, reject } = deferred();
+    const { promise, resolve, reject } = Promise.withResolvers<void>();
     const ttls = [] as number[];
     const ignore = () => undefined;
     const listener = { onComplete: ignore, onUnsupported: ignore, onError: reject };

@@ -1,4 +1,3 @@
-import { deferred, LinkedSignal } from "@quorate/platform";
 
 import type { Channel, ChannelCall } from "../endpoints/channel.ts";
 
@@ -23,17 +22,17 @@ export class LateAttempts<Outcome> implements Disposable {
   readonly #open = new Set<OpenAttempt<Outcome>>();
   readonly #outcomes: Outcome[] = [];
   #arrived = new AbortController();
-  #linked: LinkedSignal;
-  #allEnded = deferred();
+  #linked: AbortSignal;
+  #allEnded = Promise.withResolvers<void>();
 
   constructor(callerSignal: AbortSignal | undefined) {
     this.#callerSignal = callerSignal;
-    this.#linked = new LinkedSignal(callerSignal, this.#arrived.signal);
+    this.#linked = AbortSignal.any([callerSignal, this.#arrived.signal].filter((each) => each !== undefined));
   }
 
   /** Aborts with the caller's signal, or when there is an outcome to take. */
   get signal(): AbortSignal {
-    return this.#linked.signal;
+    return this.#linked;
   }
 
   /** Resolves when no attempt is open any more. */
@@ -42,7 +41,7 @@ export class LateAttempts<Outcome> implements Disposable {
   }
 
   add(attempt: OpenAttempt<Outcome>): void {
-    if (this.#open.size === 0) this.#allEnded = deferred();
+    if (this.#open.size === 0) this.#allEnded = Promise.withResolvers();
     this.#open.add(attempt);
     void attempt.outcome.then((outcome) => {
       this.#open.delete(attempt);
@@ -64,14 +63,13 @@ export class LateAttempts<Outcome> implements Disposable {
     const outcome = this.#outcomes.shift();
     if (outcome !== undefined && this.#outcomes.length === 0) {
       this.#arrived = new AbortController();
-      this.#linked = new LinkedSignal(this.#callerSignal, this.#arrived.signal);
+      this.#linked = AbortSignal.any([this.#callerSignal, this.#arrived.signal].filter((each) => each !== undefined));
     }
     return outcome;
   }
 
   /** Cancels the attempts that are still open. */
   [Symbol.dispose](): void {
-    this.#linked[Symbol.dispose]();
     for (const { call } of this.#open) call.cancel();
   }
 }

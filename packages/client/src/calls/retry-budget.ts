@@ -11,7 +11,7 @@
  * one connection is dead, another responds in time. While none responds, the client keeps its
  * connections, so that a fleet needs no handshakes to recover.
  */
-import { deferred, type Timer, within } from "@quorate/platform";
+import { type Timer, within } from "@quorate/platform";
 import type { Runtime } from "../runtime.ts";
 
 const capacity = 6;
@@ -105,7 +105,7 @@ export class RetryBudget {
     }: { readonly signal?: AbortSignal | undefined; readonly isUrgent?: boolean | undefined },
   ): Promise<boolean> {
     this.#refill();
-    const { promise, resolve } = deferred<true>();
+    const { promise, resolve } = Promise.withResolvers<true>();
     const waiters = isUrgent ? this.#waiters.urgent : this.#waiters.others;
     const wake = () => resolve(true);
     waiters.add(wake);

@@ -1,14 +1,6 @@
 import type { Span } from "@opentelemetry/api";
 import { services } from "@quorate/api";
-import {
-  deferred,
-  endSpan,
-  injectSpan,
-  LinkedSignal,
-  onAbort,
-  startCallSpan,
-  within,
-} from "@quorate/platform";
+import { endSpan, injectSpan, onAbort, startCallSpan, within } from "@quorate/platform";
 import { parseEndpoint } from "../endpoints/endpoint-address.ts";
 import { setMaxListeners } from "node:events";
 
@@ -448,8 +440,7 @@ export class Transport {
     // An attempt with no time left would only hide the error of the previous attempt.
     if (leftMillis < timerSlackMillis) return false;
     const leasesMillis = options.withoutToken === true ? this.budget.maxPauseMillis() : Infinity;
-    using linked = new LinkedSignal(call.late?.signal ?? options.signal, this.closedSignal);
-    const { signal } = linked;
+    const signal = AbortSignal.any([call.late?.signal ?? options.signal, this.closedSignal].filter((each) => each !== undefined));
     const isUrgent = outgoing.isUrgent === true || leasesMillis < Infinity;
     const isPaid = await this.budget.spendOnRetry(Math.min(leftMillis, leasesMillis), {
       signal,
@@ -619,7 +610,7 @@ export class Transport {
       return failedAt(endpoint, noResponse(outgoing.path, endpoint), true);
     }
     const headers = token === undefined ? call.headers : new Map(call.headers).set("token", token);
-    const first = deferred<Outcome<Result>>();
+    const first = Promise.withResolvers<Outcome<Result>>();
     let settle = first.resolve;
     const sent = outgoing.send(channel, { headers, deadlineMillis: leftMillis }, (result) => {
       this.#calls.delete(sent);
@@ -640,7 +631,7 @@ export class Transport {
     const stopWaiting = onAbort(signal, () => sent.cancel());
     this.#calls.add(sent);
     const keepListening = (): void => {
-      const { promise, resolve } = deferred<Outcome<Result> | undefined>();
+      const { promise, resolve } = Promise.withResolvers<Outcome<Result> | undefined>();
       settle = (outcome) => resolve(isFinal(outcome) ? outcome : undefined);
       stopWaiting();
       call.late ??= new LateAttempts(call.options.signal);

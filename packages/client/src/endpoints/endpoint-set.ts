@@ -1,4 +1,3 @@
-import { deferred, LinkedSignal } from "@quorate/platform";
 
 import { Endpoint } from "./endpoint.ts";
 import type { ResolvedOptions } from "../resolved-options.ts";
@@ -89,10 +88,10 @@ export class EndpointSet {
     if (!this.#endpoints.some(isWaitedFor))
       return (await connect(picked, signal)) ? picked : undefined;
     const over = new AbortController();
-    using either = new LinkedSignal(signal, over.signal);
-    const { promise, resolve, reject } = deferred<Endpoint | undefined>();
+    const either = AbortSignal.any([signal, over.signal].filter((each) => each !== undefined));
+    const { promise, resolve, reject } = Promise.withResolvers<Endpoint | undefined>();
     for (const endpoint of [picked, ...this.#endpoints.filter(isWaitedFor)]) {
-      connect(endpoint, either.signal).then((isUp) => {
+      connect(endpoint, either).then((isUp) => {
         if (isUp || endpoint === picked) resolve(isUp ? endpoint : undefined);
       }, reject);
     }

@@ -1,5 +1,5 @@
 import { services } from "@quorate/api";
-import { backoffMillis, deferred, type Deferred, LinkedSignal, within } from "@quorate/platform";
+import { backoffMillis, within } from "@quorate/platform";
 
 import { CallError, type Channel, type ChannelCall } from "./channel.ts";
 import type { ResolvedOptions } from "../resolved-options.ts";
@@ -48,7 +48,7 @@ export class Endpoint {
   #dialedMillis: number | undefined;
   #spare: { readonly channel: Channel; readonly dialedMillis: number } | undefined;
   /** Set while an established connection is silent. It resolves when the server sends something. */
-  #doubt: Deferred<boolean> | undefined;
+  #doubt: PromiseWithResolvers<boolean> | undefined;
   /** When the server last sent anything on this connection, or accepted it. */
   #heardMillis = -Infinity;
   #isEstablished = false;
@@ -173,7 +173,7 @@ export class Endpoint {
   noteSilence(askedMillis: number): void {
     if (this.#isClosed || !this.#isEstablished || this.#heardMillis > askedMillis) return;
     if (this.#spare === undefined && this.#budget.spendOnConnection()) this.#dialSpare();
-    if (this.#spare !== undefined) this.#doubt ??= deferred();
+    if (this.#spare !== undefined) this.#doubt ??= Promise.withResolvers();
   }
 
   /**
@@ -255,12 +255,12 @@ export class Endpoint {
     signal: AbortSignal | undefined,
   ): Promise<boolean | "spare is up" | "spare is down"> {
     const over = new AbortController();
-    using either = new LinkedSignal(signal, over.signal);
+    const either = AbortSignal.any([signal, over.signal].filter((each) => each !== undefined));
     try {
       return await Promise.race([
-        this.#doubt?.promise ?? this.#channel.connect(waitMillis, either.signal),
+        this.#doubt?.promise ?? this.#channel.connect(waitMillis, either),
         spare
-          .connect(waitMillis, either.signal)
+          .connect(waitMillis, either)
           .then((isUp) => (isUp ? "spare is up" : "spare is down")),
       ]);
     } finally {
@@ -324,7 +324,7 @@ export class Endpoint {
     const settings = { headers: new Map<string, string>(), deadlineMillis: maxDialMillis };
     const channel = this.#channel;
     const askedMillis = this.#now();
-    const ended = deferred<true>();
+    const ended = Promise.withResolvers<true>();
     this.#testCall?.cancel();
     this.#testCall = channel.unary(path, encodeRequest({}), settings, (outcome) => {
       if (channel === this.#channel) this.noteOutcome(askedMillis, outcome);

@@ -6,7 +6,7 @@
  */
 import { isIP, connect as connectTcp, type Socket } from "node:net";
 import { connect as connectTls, createSecureContext, type SecureContext } from "node:tls";
-import { checkServerIdentity, deferred, trustOptions, within } from "@quorate/platform";
+import { checkServerIdentity, trustOptions, within } from "@quorate/platform";
 
 import {
   CallError,
@@ -92,7 +92,7 @@ class Http2Channel implements Channel {
   serverStream(path: string, request: Uint8Array, settings: CallSettings): ServerStreamCall {
     const unread: Uint8Array[] = [];
     let end: { readonly error: CallError | undefined } | undefined;
-    let arrival = deferred();
+    let arrival = Promise.withResolvers<void>();
     const call = this.bidiStream(path, settings, {
       onMessage: (message) => {
         unread.push(message);
@@ -112,7 +112,7 @@ class Http2Channel implements Channel {
           while (unread.length > 0) yield* unread.splice(0);
           if (end?.error !== undefined) throw end.error;
           if (end !== undefined) return;
-          arrival = deferred();
+          arrival = Promise.withResolvers();
           call.resume();
           await arrival.promise;
         }

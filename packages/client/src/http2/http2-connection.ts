@@ -1,6 +1,6 @@
 import { connect, type ClientHttp2Session, type ClientHttp2Stream } from "node:http2";
 import type { Socket } from "node:net";
-import { deferred, type Timer } from "@quorate/platform";
+import { type Timer } from "@quorate/platform";
 
 import type { CallSettings } from "../endpoints/channel.ts";
 import { maxDialMillis } from "../endpoints/endpoint.ts";
@@ -27,7 +27,7 @@ export class Http2Connection {
   #timer: Timer;
 
   constructor(origin: string, socket: Socket, options: ResolvedOptions, runtime: Runtime) {
-    const { promise, resolve } = deferred<string | undefined>();
+    const { promise, resolve } = Promise.withResolvers<string | undefined>();
     const session = connect(origin, {
       createConnection: () => socket,
       settings: { enablePush: false, initialWindowSize: windowBytes },

@@ -1,5 +1,5 @@
 import { type HistoryResponse, services } from "@quorate/api";
-import { codeOf, deferred } from "@quorate/platform";
+import { codeOf } from "@quorate/platform";
 
 import { CallError, type Channel, type ChannelCall } from "../endpoints/channel.ts";
 import { classifyError, toError } from "../calls/classify-error.ts";
@@ -106,7 +106,7 @@ export class Probe {
     const headers = new Map(token === undefined ? [] : [["token", token]]);
     if (requireLeader) headers.set("hasleader", "true");
     const settings = { headers, deadlineMillis: isFormerToken ? formerTokenMillis : maxDialMillis };
-    const { promise, resolve } = deferred<CallError | Uint8Array>();
+    const { promise, resolve } = Promise.withResolvers<CallError | Uint8Array>();
     const call = channel.unary(path, encodeRequest(request), settings, resolve);
     calls.add(call);
     const outcome = await promise;

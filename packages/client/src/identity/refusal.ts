@@ -3,7 +3,7 @@
  * grants it.
  */
 import { X509Certificate } from "node:crypto";
-import { deferred, messageOf } from "@quorate/platform";
+import { messageOf } from "@quorate/platform";
 
 import { toText } from "../bytes.ts";
 import { tlsFailureOf } from "../endpoints/connect-failure.ts";
@@ -90,7 +90,7 @@ export function needOf(request: unknown, isWrite: boolean, namespaceLength: numb
 export class FirstRead {
   readonly #client: Client;
   readonly #need: Need;
-  readonly #outcome = deferred();
+  readonly #outcome = Promise.withResolvers<void>();
   /** When to warn of failures, on the monotonic clock. */
   #warnMillis: number;
 

@@ -1,6 +1,6 @@
 import { setMaxListeners } from "node:events";
 
-import { deferred, type Deferred, type Timer, onAbort, within } from "@quorate/platform";
+import { type Timer, onAbort, within } from "@quorate/platform";
 
 import { LeaseLostError, type LeaseLossReason } from "../errors.ts";
 import type { KeptLease, LeaseKeeper } from "./lease-keeper.ts";
@@ -99,7 +99,7 @@ export class LeaseHolder implements Lease, KeptLease {
    * Set while the lease is not handed out yet, because its grant was so slow that the time left may
    * not suffice for a renewal. Nobody relies on it then, so its deadline does not end it.
    */
-  #trial: Deferred<void> | undefined;
+  #trial: PromiseWithResolvers<void> | undefined;
   #isRevoked = false;
   #revokesWhenLost = false;
   #lossReason: LeaseLossReason = "expired";
@@ -113,7 +113,7 @@ export class LeaseHolder implements Lease, KeptLease {
     this.#lostAtMillis = this.#lostAt(options.sentMillis, options.ttlSeconds);
     const nowMillis = dependencies.runtime.clock.monotonicMillis();
     const tookMillis = nowMillis - options.sentMillis;
-    if (this.#lostAtMillis - nowMillis < 2 * tookMillis) this.#trial = deferred();
+    if (this.#lostAtMillis - nowMillis < 2 * tookMillis) this.#trial = Promise.withResolvers();
     setMaxListeners(0, this.#lost.signal);
     this.#ignoreClosing = onAbort(dependencies.closedSignal, () => this.#lose("client-closed"));
     if (dependencies.closedSignal.aborted) {

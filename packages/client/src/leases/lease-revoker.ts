@@ -1,4 +1,4 @@
-import { inBackground, LinkedSignal, messageOf, sleep } from "@quorate/platform";
+import { inBackground, messageOf, sleep } from "@quorate/platform";
 
 import { EtcdError } from "../errors.ts";
 import type { CallOptions } from "../options.ts";
@@ -30,8 +30,8 @@ export class LeaseRevoker {
     const own = new AbortController();
     this.#pending.set(id, own);
     inBackground(this.#transport.runtime, async () => {
-      using over = new LinkedSignal(own.signal, this.#transport.closedSignal);
-      await this.#insist(id, delayMillis, over.signal);
+      const over = AbortSignal.any([own.signal, this.#transport.closedSignal]);
+      await this.#insist(id, delayMillis, over);
       if (this.#pending.get(id) === own) this.#pending.delete(id);
     });
   }

@@ -16,7 +16,7 @@ import {
   maxProbeLeases,
   type PartChange,
 } from "@quorate/api";
-import { inBackground, LinkedSignal, onAbort, type Timer } from "@quorate/platform";
+import { inBackground, onAbort, type Timer } from "@quorate/platform";
 import { concatBytes, toBytes } from "../bytes.ts";
 import type { Client } from "../client.ts";
 import { KeyValue } from "../calls/key-value.ts";
@@ -89,7 +89,7 @@ export class PartFollower {
   readonly #listener: PartListener;
   readonly #stream: PartStream;
   readonly #closer = new AbortController();
-  readonly #closed: LinkedSignal;
+  readonly #closed: AbortSignal;
   readonly #parts = new Map<string, Part>();
   /**
    * For each part, the add requests that await their first response. Until then, changes belong to
@@ -126,7 +126,7 @@ export class PartFollower {
     this.#tables = tables;
     this.#listener = listener;
     this.#prefix = concatBytes(namespace, toBytes(prefix));
-    this.#closed = new LinkedSignal(this.#closer.signal, client.closed);
+    this.#closed = AbortSignal.any([this.#closer.signal, client.closed]);
     this.#stream = new PartStream(transport, concatBytes(this.#prefix, toBytes("catalog/")), {
       onOpen: () => this.#resume(),
       onResponse: (response) => this.#receive(response),
@@ -154,7 +154,7 @@ export class PartFollower {
 
   /** Follows the parts in the background until it is closed, whatever fails meanwhile. */
   start(): void {
-    const { signal } = this.#closed;
+    const signal = this.#closed;
     inBackground(this.#client.runtime, async () => {
       if (await this.#stream.run(signal)) return;
       this.close();
@@ -375,16 +375,17 @@ export class PartFollower {
   }
 
   async #until(isSo: () => boolean, outer: AbortSignal | undefined): Promise<boolean> {
-    using linked = new LinkedSignal(outer, this.#closed.signal);
+    const linked = AbortSignal.any([outer, this.#closed].filter((each) => each !== undefined));
     if (linked.aborted) return isSo();
     return await new Promise<boolean>((resolve) => {
       const end = (): void => {
         this.#waiters.delete(check);
+        ignoreAbort();
         resolve(isSo());
       };
       const check = (): void => void (isSo() && end());
       this.#waiters.add(check);
-      onAbort(linked.signal, end);
+      const ignoreAbort = onAbort(linked, end);
     });
   }
 

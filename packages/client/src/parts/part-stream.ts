@@ -7,7 +7,7 @@
  * read succeeds.
  */
 import { type FollowRequestInit, type FollowResponse, services } from "@quorate/api";
-import { deferred, LinkedSignal, type Timer } from "@quorate/platform";
+import { type Timer } from "@quorate/platform";
 import { type BidiCall, CallError } from "../endpoints/channel.ts";
 import { classifyError } from "../calls/classify-error.ts";
 import type { Endpoint } from "../endpoints/endpoint.ts";
@@ -117,7 +117,7 @@ export class PartStream {
     const open = await transport.prepareStream(follow.path, { signal });
     if (signal.aborted) return true;
     const { endpoint, token } = open;
-    const ended = deferred<CallError | undefined>();
+    const ended = Promise.withResolvers<CallError | undefined>();
     const giveUp = (why: string): void => {
       if (this.#open === own) this.#open = undefined;
       ended.resolve(new CallError(statusCode.unavailable, why));
@@ -203,8 +203,7 @@ export class PartStream {
   async #lookElsewhere(open: OpenPartStream): Promise<void> {
     const transport = this.#transport;
     this.#search = new AbortController();
-    using linked = new LinkedSignal(this.#search.signal, transport.closedSignal);
-    const { signal } = linked;
+    const signal = AbortSignal.any([this.#search.signal, transport.closedSignal]);
     this.#patience = transport.runtime.timers.setTimer(staleMillis, () => {
       this.isStale = true;
       this.#listener.onStale();

@@ -13,7 +13,7 @@
  * compares an outline of its rows with the store.
  */
 import { isUtf8 } from "node:buffer";
-import { Backoff, inBackground, LinkedSignal, messageOf, onAbort, sleep } from "@quorate/platform";
+import { Backoff, inBackground, messageOf, onAbort, sleep } from "@quorate/platform";
 
 import type { Client } from "../client.ts";
 import { EtcdError, InvalidArgumentError } from "../errors.ts";
@@ -136,7 +136,7 @@ export class Mirror<Row> implements AsyncIterable<MirrorUpdate<Row>>, Disposable
   readonly #range: KeyRange;
   readonly #options: MirrorOptions<Row>;
   readonly #closer = new AbortController();
-  readonly #closed: LinkedSignal;
+  readonly #closed: AbortSignal;
   readonly #age: WatchAge;
   readonly #waiters = new Set<() => void>();
   #rows = new Map<string, Row>();
@@ -156,7 +156,7 @@ export class Mirror<Row> implements AsyncIterable<MirrorUpdate<Row>>, Disposable
     this.#range = range;
     this.#options = options;
     if (options.known !== undefined) this.#rows = new Map(options.known);
-    this.#closed = new LinkedSignal(this.#closer.signal, options.signal, client.closed);
+    this.#closed = AbortSignal.any([this.#closer.signal, options.signal, client.closed].filter((each) => each !== undefined));
     this.#age = options.age ?? new WatchAge(client, range);
   }
 
@@ -218,7 +218,7 @@ export class Mirror<Row> implements AsyncIterable<MirrorUpdate<Row>>, Disposable
     onError: (error: unknown) => void,
   ): AsyncGenerator<MirrorUpdate<Row>, void, undefined> {
     const { timers, random } = this.#client.runtime;
-    const { signal } = this.#closed;
+    const signal = this.#closed;
     const { verifyMillis, age } = this.#options;
     const backoff = new Backoff(retryBounds, random);
     if (age === undefined && verifyMillis !== Infinity) {
@@ -291,7 +291,7 @@ export class Mirror<Row> implements AsyncIterable<MirrorUpdate<Row>>, Disposable
 
   /** Ends when the range has to be read again. */
   async *#readAndWatch(onError: ErrorListener): AsyncGenerator<MirrorUpdate<Row>, void, undefined> {
-    const { signal } = this.#closed;
+    const signal = this.#closed;
     const { maxRows = Infinity, reloadMillis = Infinity } = this.#options;
     const { clock, timers } = this.#client.runtime;
     const askedMillis = clock.monotonicMillis();
@@ -325,7 +325,7 @@ export class Mirror<Row> implements AsyncIterable<MirrorUpdate<Row>>, Disposable
    * Asks until the store responds. Reading all rows again would add to the load of a busy store.
    */
   async #isSameHistory(resumption: WatchBatch & { readonly kind: "progress" }): Promise<boolean> {
-    const { signal } = this.#closed;
+    const signal = this.#closed;
     const { timers, random } = this.#client.runtime;
     const backoff = new Backoff(retryBounds, random);
     for (;;) {
@@ -339,7 +339,7 @@ export class Mirror<Row> implements AsyncIterable<MirrorUpdate<Row>>, Disposable
   }
 
   async #read(onError: ErrorListener): Promise<Reading<Row>> {
-    const { signal } = this.#closed;
+    const signal = this.#closed;
     const { maxRows = Infinity, pageSize = 1_000 } = this.#options;
     if (maxRows < Infinity) {
       // Below a wrong prefix there may be millions of keys, and this is tried again and again.
@@ -440,18 +440,19 @@ export class Mirror<Row> implements AsyncIterable<MirrorUpdate<Row>>, Disposable
   async #until(isSo: () => boolean, outer: AbortSignal | undefined): Promise<boolean> {
     const isDone = (): boolean => isSo() && !this.#isTelling();
     if (isDone()) return true;
-    using linked = new LinkedSignal(outer, this.#closed.signal);
+    const linked = AbortSignal.any([outer, this.#closed].filter((each) => each !== undefined));
     if (linked.aborted) return false;
     return await new Promise<boolean>((resolve) => {
       const end = (hasHappened: boolean): void => {
         this.#waiters.delete(check);
+        ignoreAbort();
         resolve(hasHappened);
       };
       const check = (): void => {
         if (isDone()) end(true);
       };
       this.#waiters.add(check);
-      onAbort(linked.signal, () => end(false));
+      const ignoreAbort = onAbort(linked, () => end(false));
     });
   }
 

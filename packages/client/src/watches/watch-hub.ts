@@ -23,7 +23,7 @@ import {
   type WatchCreateRequestInit,
   type WatchResponse,
 } from "@quorate/api";
-import { inBackground, LinkedSignal, type Timer } from "@quorate/platform";
+import { inBackground, type Timer } from "@quorate/platform";
 
 import { CallError } from "../endpoints/channel.ts";
 import {
@@ -173,8 +173,8 @@ export class WatchHub {
     let isFirstTry = true;
     while (this.#registrations.size > 0 && !this.#transport.isClosed) {
       if (!isFirstTry) {
-        using ended = new LinkedSignal(this.#idle.signal, closedSignal);
-        await budget.spendOnRetry(Infinity, { signal: ended.signal });
+        const ended = AbortSignal.any([this.#idle.signal, closedSignal]);
+        await budget.spendOnRetry(Infinity, { signal: ended });
       }
       const error = await this.#runStream();
       // If we closed the stream ourselves, nothing failed: watchers added since need not wait.

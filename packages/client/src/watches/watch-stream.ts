@@ -1,5 +1,4 @@
 import { services, type WatchRequestInit, type WatchResponse } from "@quorate/api";
-import { deferred } from "@quorate/platform";
 
 import { CallError, type BidiCall } from "../endpoints/channel.ts";
 import type { StoreState } from "../identity/known-store.ts";
@@ -24,7 +23,7 @@ export class WatchStream {
   constructor(open: OpenStream, known: StoreState, onResponse: (response: WatchResponse) => void) {
     this.open = open;
     this.known = known;
-    const { promise, resolve } = deferred<unknown>();
+    const { promise, resolve } = Promise.withResolvers<unknown>();
     this.ended = promise;
     this.#end = resolve;
     const { channel } = open.endpoint;

@@ -5,7 +5,7 @@ import {
   type WatchCreateRequestInit,
   type WatchResponse,
 } from "@quorate/api";
-import { deferred, type Deferred, onAbort } from "@quorate/platform";
+import { onAbort } from "@quorate/platform";
 
 import { InvalidArgumentError, TransportError } from "../errors.ts";
 import type { WireRange } from "../calls/key-range.ts";
@@ -100,7 +100,7 @@ export class Watcher implements WatchSubscriber, AsyncIterable<WatchEvent>, Asyn
   readonly #options: WatchOptions;
   readonly #limits: WatcherLimits;
   readonly #queue: Queued[] = [];
-  readonly #created: Deferred<number>;
+  readonly #created: PromiseWithResolvers<number>;
   readonly #stopWaiting: () => void;
   #head = 0;
   #queuedBytes = 0;
@@ -130,7 +130,7 @@ export class Watcher implements WatchSubscriber, AsyncIterable<WatchEvent>, Asyn
     this.#options = options;
     this.#limits = limits;
     this.#nextRevision = checkRevision(options.startRevision ?? 0);
-    this.#created = deferred();
+    this.#created = Promise.withResolvers();
     // Avoids an unhandled rejection if `whenCreated` is never called.
     this.#created.promise.catch(() => undefined);
     this.#stopWaiting = onAbort(options.signal, () => this.#abort());

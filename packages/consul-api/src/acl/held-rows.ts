@@ -14,7 +14,7 @@
  */
 import { type Client, type KeyValue, op } from "@quorate/client";
 import { HttpError } from "@quorate/http";
-import { Backoff, Deadline, deferred, LinkedSignal, onAbort, sleep } from "@quorate/platform";
+import { Backoff, Deadline, onAbort, sleep } from "@quorate/platform";
 import { noQuorum } from "../reads/patience.ts";
 
 /** A row that has been read or written, or is gone. */
@@ -70,7 +70,7 @@ export class HeldRows implements Disposable {
   #used = new Set<string>();
   #listener: Listener | undefined;
   /** Resolved to trigger a reload of all rows. */
-  #outdated = deferred<void>();
+  #outdated = Promise.withResolvers<void>();
   /** Whether the whole prefix is watched. */
   #isWide = false;
   /** How many wait for any change. */
@@ -144,15 +144,15 @@ export class HeldRows implements Disposable {
     const { runtime, closed } = this.#client;
     const backoff = new Backoff({ firstMillis: 250, lastMillis: 2_000 }, runtime.random);
     void (async () => {
-      using ended = new LinkedSignal(this.#closer.signal, closed);
+      const ended = AbortSignal.any([this.#closer.signal, closed]);
       while (!ended.aborted) {
         const reloads = this.#reloads;
         try {
-          await this.#follow(ended.signal);
+          await this.#follow(ended);
         } catch {
           if (reloads !== this.#reloads) backoff.reset();
           listener.onError();
-          await sleep(runtime.timers, backoff.next(), ended.signal);
+          await sleep(runtime.timers, backoff.next(), ended);
         }
       }
     })();
@@ -234,12 +234,15 @@ export class HeldRows implements Disposable {
   /** @returns False if the signal aborted or the copy was closed first. */
   async #until(isSo: () => boolean, signal: AbortSignal): Promise<boolean> {
     if (isSo()) return true;
-    using ended = new LinkedSignal(signal, this.#closer.signal);
-    let check = (): void => undefined;
-    return await new Promise<boolean>((resolve) => {
-      this.#waiters.add((check = () => void (isSo() && resolve(true))));
-      onAbort(ended.signal, () => resolve(false));
-    }).finally(() => this.#waiters.delete(check));
+    const ended = AbortSignal.any([signal, this.#closer.signal]);
+    const { promise, resolve } = Promise.withResolvers<boolean>();
+    const check = (): void => void (isSo() && resolve(true));
+    const ignoreAbort = onAbort(ended, () => resolve(false));
+    this.#waiters.add(check);
+    return await promise.finally(() => {
+      this.#waiters.delete(check);
+      ignoreAbort();
+    });
   }
 
   async #untilRead(isRead: () => boolean): Promise<void> {
@@ -252,7 +255,7 @@ export class HeldRows implements Disposable {
    */
   async #follow(signal: AbortSignal): Promise<void> {
     const client = this.#client;
-    const outdated = (this.#outdated = deferred());
+    const outdated = (this.#outdated = Promise.withResolvers());
     outdated.promise.catch(() => undefined);
     const fetching = new Set(this.#fetches.keys());
     const names = [...new Set([...this.#held, ...fetching])];
@@ -314,9 +317,9 @@ export class HeldRows implements Disposable {
     if (name === "version" || this.#watches.has(name)) return;
     const ended = new AbortController();
     this.#watches.set(name, { since, ended });
-    using linked = new LinkedSignal(ended.signal, this.#closer.signal);
+    const linked = AbortSignal.any([ended.signal, this.#closer.signal]);
     try {
-      const watching = { startRevision: since + 1, signal: linked.signal };
+      const watching = { startRevision: since + 1, signal: linked };
       for await (const { type } of this.#client.watch(this.#root + name, watching)) {
         // Deleting a token is safe in any order, so it is applied without waiting for a reload.
         if (type === "delete" && name.startsWith("tokens/")) {

@@ -7,7 +7,7 @@
  * read fails, so do the requests: see `patience.ts`.
  */
 import { type Call, HttpError } from "@quorate/http";
-import { type Deferred, deferred, onAbort, sleep, within } from "@quorate/platform";
+import { onAbort, sleep, within } from "@quorate/platform";
 import type { Catalog } from "@quorate/registry";
 import type { Caller } from "../acl/caller.ts";
 import type { Tokens } from "../tokens.ts";
@@ -51,7 +51,7 @@ interface Request {
 /** Blocking queries that wait for the same result to change. */
 interface Group {
   readonly digest: string;
-  readonly waiters: Set<Deferred<View>>;
+  readonly waiters: Set<PromiseWithResolvers<View>>;
   readonly ended: AbortController;
 }
 
@@ -67,7 +67,7 @@ export class StoreQueries {
   readonly #catalog: Catalog;
   readonly #room: WaitingRoom;
   /** For each read that is under way, the next one, which all who come meanwhile share. */
-  readonly #reads = new Map<string, { next?: Deferred<View> | undefined }>();
+  readonly #reads = new Map<string, { next?: PromiseWithResolvers<View> | undefined }>();
   readonly #groups = new Map<string, Group>();
 
   constructor(tokens: Tokens, catalog: Catalog, room: WaitingRoom) {
@@ -115,7 +115,7 @@ export class StoreQueries {
       this.#groups.set(name, group);
       void this.#serveGroup(name, group, request, view);
     }
-    const waiter = deferred<View>();
+    const waiter = Promise.withResolvers<View>();
     group.waiters.add(waiter);
     try {
       const { timers } = this.#catalog.client.runtime;
@@ -183,10 +183,10 @@ export class StoreQueries {
   #read(request: Request, caller: Caller): Promise<View> {
     const name = nameOf(request, caller);
     const present = this.#reads.get(name);
-    if (present !== undefined) return (present.next ??= deferred()).promise;
+    if (present !== undefined) return (present.next ??= Promise.withResolvers()).promise;
     if (this.#reads.size >= maxResults) throw tooMany();
-    const first = deferred<View>();
-    const reads: { next?: Deferred<View> | undefined } = { next: first };
+    const first = Promise.withResolvers<View>();
+    const reads: { next?: PromiseWithResolvers<View> | undefined } = { next: first };
     this.#reads.set(name, reads);
     const read = (patience: Patience): Promise<View> => request.query.read(caller, patience, name);
     void (async () => {

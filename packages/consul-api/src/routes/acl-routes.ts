@@ -4,7 +4,7 @@
  */
 import { randomUUID } from "node:crypto";
 import { anyone, HttpError, respondWithJson, type Route, route } from "@quorate/http";
-import { Deadline, LinkedSignal } from "@quorate/platform";
+import { Deadline } from "@quorate/platform";
 import {
   hiddenSecret,
   policyBody,
@@ -251,8 +251,8 @@ async function awaitRows({ tokens, room }: Context, call: ApiCall): Promise<void
   if (indexOf(tokens) <= wish.known) {
     const { millis, leave } = room.enter(call, wish);
     using deadline = new Deadline(rows.client.runtime.timers, millis);
-    using over = new LinkedSignal(deadline.signal, clientLeft(call));
-    await rows.mirror.waitForChange(over.signal).finally(leave);
+    const over = AbortSignal.any([deadline.signal, clientLeft(call)]);
+    await rows.mirror.waitForChange(over).finally(leave);
   }
   if (!call.query.has("stale") || rows.generation === 0) await rows.sync();
 }

@@ -1,7 +1,7 @@
 /** `/v1/agent/service/<id>`, which blocks on a hash of the instance instead of an index. */
 import { createHash } from "node:crypto";
 import { HttpError, respondWithJson, type Route } from "@quorate/http";
-import { deferred, within } from "@quorate/platform";
+import { within } from "@quorate/platform";
 import { requireAccess } from "../acl/caller.ts";
 import { clientLeft, wishOf } from "../reads/waiting.ts";
 import { api, type ApiCall, type Context } from "./context.ts";
@@ -21,7 +21,7 @@ export function ownServiceRoute(context: Context): Route {
   };
   const waitForChange = async (call: ApiCall): Promise<void> => {
     const { millis, leave } = room.enter(call, wishOf(call));
-    const { promise, resolve } = deferred();
+    const { promise, resolve } = Promise.withResolvers<void>();
     const look = (): void => void (hashOf(call.rest) !== call.query.get("hash") && resolve());
     waiters.add(look);
     await within(timers, millis, promise, clientLeft(call));

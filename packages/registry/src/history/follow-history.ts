@@ -2,7 +2,7 @@
  * Decides which changes an agent records. Each agent records those of its own node. Dead nodes,
  * external nodes and programs that register themselves have no agent. Both deputies record those.
  */
-import { LinkedSignal, sleep } from "@quorate/platform";
+import { sleep } from "@quorate/platform";
 import type { Catalog } from "../catalog.ts";
 import type { Deputy } from "../deputy.ts";
 import type { Instance, Node } from "../views.ts";
@@ -45,8 +45,8 @@ export function followHistory(
   });
   const { client } = catalog;
   void (async () => {
-    using ended = new LinkedSignal(signal, client.closed);
-    while (await sleep(client.runtime.timers, expireMillis, ended.signal))
+    const ended = AbortSignal.any([signal, client.closed]);
+    while (await sleep(client.runtime.timers, expireMillis, ended))
       if (deputy.isReady) await recorder.expire();
   })();
 }

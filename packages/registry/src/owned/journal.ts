@@ -10,14 +10,7 @@
  * Changes that come together share a sync. The file is rewritten when most of it is outdated, and
  * after any failure, since nobody knows what a failed write has left.
  */
-import {
-  type Deferred,
-  deferred,
-  type FileHandle,
-  type FileSystem,
-  readText,
-  replaceFile,
-} from "@quorate/platform";
+import { type FileHandle, type FileSystem, readText, replaceFile } from "@quorate/platform";
 
 const format = 1;
 /** A smaller file is never rewritten for its size. */
@@ -34,7 +27,7 @@ export class Journal {
   /** The open file; undefined if the next flush must rewrite it. */
   #file: FileHandle | undefined;
   #sizeBytes = 0;
-  #waiting: { text: string; readonly done: Deferred<void> } | undefined;
+  #waiting: { text: string; readonly done: PromiseWithResolvers<void> } | undefined;
   #flushing: Promise<void> | undefined;
   #hasFailed = false;
 
@@ -68,12 +61,12 @@ export class Journal {
     const line = `[${JSON.stringify(key)},${json ?? "null"}]\n`;
     if (this.#lines.get(key) === (json && line)) return;
     this.#keep(key, json && line);
-    (this.#waiting ??= { text: "", done: deferred() }).text += line;
+    (this.#waiting ??= { text: "", done: Promise.withResolvers() }).text += line;
   }
 
   /** Resolves when all changes so far are on disk. @throws Errors of the file system. */
   flush(): Promise<void> {
-    if (this.#hasFailed) this.#waiting ??= { text: "", done: deferred() };
+    if (this.#hasFailed) this.#waiting ??= { text: "", done: Promise.withResolvers() };
     const done = this.#waiting?.done.promise ?? this.#flushing ?? Promise.resolve();
     this.#writeNext();
     return done;

@@ -9,7 +9,7 @@ import {
   type SecureContext,
   type TLSSocket,
 } from "node:tls";
-import { deferred, onAbort } from "@quorate/platform";
+import { onAbort } from "@quorate/platform";
 import type { ProbeTls } from "../definitions.ts";
 import type { ProbeResult } from "./probe-result.ts";
 
@@ -53,7 +53,7 @@ export async function openTcp({ host, port }: Endpoint, attempt: Attempt): Promi
     sockets.push(socket);
     const connected = once(socket, "connect", { signal }).then(() => socket);
     if (tries.push(connected) === addresses.length) break;
-    const turn = deferred<void>();
+    const turn = Promise.withResolvers<void>();
     const timer = setTimeout(turn.resolve, headStartMillis);
     connected.catch(() => turn.resolve());
     const first = await Promise.race([Promise.any(tries).catch(() => undefined), turn.promise]);

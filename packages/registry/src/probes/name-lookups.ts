@@ -11,7 +11,7 @@ import { lookup } from "node:dns/promises";
 import { closeSync, openSync } from "node:fs";
 import { isIP } from "node:net";
 import { devNull } from "node:os";
-import { type Deferred, deferred, messageOf, toFields } from "@quorate/platform";
+import { messageOf, toFields } from "@quorate/platform";
 import { isOwnTrouble, OwnTroubleError } from "./own-trouble.ts";
 
 type Addresses = readonly LookupAddress[];
@@ -31,7 +31,7 @@ process.send({});`;
 /** The look-ups of a process. Callers that want the same name at the same time share one. */
 export class NameLookups {
   readonly #lookUp: (host: string) => Promise<Addresses>;
-  readonly #pending = new Map<string, Deferred<Addresses>>();
+  readonly #pending = new Map<string, PromiseWithResolvers<Addresses>>();
   /** Names that wait for the look-up in this process to end, or to turn out slow. */
   readonly #waiting = new Set<string>();
   readonly #atHelper = new Set<string>();
@@ -53,7 +53,7 @@ export class NameLookups {
     if (family !== 0) return Promise.resolve([{ address: host, family }]);
     let result = this.#pending.get(host);
     if (result === undefined) {
-      result = deferred();
+      result = Promise.withResolvers();
       this.#pending.set(host, result);
       this.#waiting.add(host);
       this.#dispatch();
