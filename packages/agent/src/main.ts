@@ -1,5 +1,5 @@
 /** The command `quorate-agent`. */
-import { connectToStore, createHttp2Channel } from "@quorate/client";
+import { connectToStore } from "@quorate/client";
 import { type Logger, tuneV8 } from "@quorate/platform";
 import { runService, type Service, tracingOf } from "@quorate/program";
 import { startActiveTracing } from "@quorate/telemetry";
@@ -19,7 +19,6 @@ async function createService(options: AgentOptions, logger: Logger): Promise<Ser
   const tracing = spans && (await startActiveTracing({ ...spans, ...names }, logger));
   const client = connectToStore(options, {
     logger,
-    runtime: { createChannel: createHttp2Channel },
     ...(tracing && { tracer: tracing.tracer }),
   });
   tuneV8(48 * 1024 * 1024);

@@ -255,7 +255,9 @@ export class App implements AsyncDisposable {
     using deadline = new Deadline(timers, deadlineMillis);
     using drainDeadline = new Deadline(timers, 0.75 * deadlineMillis);
     const over = AbortSignal.any([deadline.signal, signal].filter((each) => each !== undefined));
-    const drained = AbortSignal.any([drainDeadline.signal, signal].filter((each) => each !== undefined));
+    const drained = AbortSignal.any(
+      [drainDeadline.signal, signal].filter((each) => each !== undefined),
+    );
     const limits = { deadlineMillis: deadlineMillis / 4, signal: over };
     this.#owners.resign();
     // Callers then close their connections themselves, and none sends a request on one that the

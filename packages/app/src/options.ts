@@ -10,7 +10,6 @@ import {
   type CallOptions,
   type Client,
   connectToStore,
-  createHttp2Channel,
   InvalidOptionsError,
   type OptionNames,
   optionProblems,
@@ -200,7 +199,6 @@ export function connectBy(options: JoinOptions, logger: Logger): Client {
     {
       logger,
       explainsRefusals: true,
-      runtime: { createChannel: createHttp2Channel },
       ...(tracer && { tracer }),
       ...(user !== undefined && password !== undefined && { auth: { user, password } }),
     },

@@ -17,7 +17,16 @@ import {
   isRefusal,
   type Txn,
 } from "@quorate/client";
-import { Backoff, codeOf, Deadline, inBackground, type Logger, messageOf, sleep, within } from "@quorate/platform";
+import {
+  Backoff,
+  codeOf,
+  Deadline,
+  inBackground,
+  type Logger,
+  messageOf,
+  sleep,
+  within,
+} from "@quorate/platform";
 import {
   Election,
   Mutex,
@@ -131,7 +140,9 @@ export class Owners {
       );
     using deadline =
       deadlineMillis === undefined ? undefined : new Deadline(timers, deadlineMillis);
-    const ended = AbortSignal.any([options.signal, this.#closed.signal].filter((each) => each !== undefined));
+    const ended = AbortSignal.any(
+      [options.signal, this.#closed.signal].filter((each) => each !== undefined),
+    );
     const signal = AbortSignal.any([ended, deadline?.signal].filter((each) => each !== undefined));
     const run = async (lock: Ownership): Promise<Result> => {
       const seconds = (clock.monotonicMillis() - askedMillis) / 1_000;
@@ -168,7 +179,9 @@ export class Owners {
     const election = new Election(this.#client, name);
     this.#check(`campaign for "${name}"`, name, work);
     checkOptions(`campaign for "${name}"`, options, { signal: true, value: true });
-    const ended = AbortSignal.any([options.signal, this.#resigned.signal].filter((each) => each !== undefined));
+    const ended = AbortSignal.any(
+      [options.signal, this.#resigned.signal].filter((each) => each !== undefined),
+    );
     const { promise, resolve, reject } = Promise.withResolvers<void>();
     this.#elections.add(name);
     this.#metrics.set("quorate_client_leader", { election: name }, 0);
@@ -305,12 +318,7 @@ export class Owners {
     const waiting = AbortSignal.any([lost, signal]);
     const hasEnded = earlier.then(() => true);
     while (
-      !(await within(
-        this.#client.runtime.timers,
-        this.#ttlSeconds * 1_000,
-        hasEnded,
-        waiting,
-      )) &&
+      !(await within(this.#client.runtime.timers, this.#ttlSeconds * 1_000, hasEnded, waiting)) &&
       !waiting.aborted
     )
       this.#logger.warn("Earlier work has not stopped, although its signal has aborted", { key });
@@ -335,7 +343,9 @@ export class Owners {
   }
 
   async #release(ownership: Ownership, signal?: AbortSignal): Promise<void> {
-    const waiting = AbortSignal.any([ownership.session.lost, signal].filter((each) => each !== undefined));
+    const waiting = AbortSignal.any(
+      [ownership.session.lost, signal].filter((each) => each !== undefined),
+    );
     const released = Promise.resolve(ownership[Symbol.asyncDispose]());
     await within(this.#client.runtime.timers, releaseMillis, released, waiting);
   }

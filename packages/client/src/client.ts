@@ -4,7 +4,7 @@ import { inBackground, NodeClock, NodeRandom, NodeTimers } from "@quorate/platfo
 import { concatBytes, toBytes, type Bytes } from "./bytes.ts";
 import type { ClusterChoice } from "./identity/cluster-choice.ts";
 import type { AuthOptions } from "./identity/credentials.ts";
-import { createGrpcJsChannel } from "./endpoints/grpc-js-channel.ts";
+import { createHttp2Channel } from "./http2/http2-channel.ts";
 import { keepEndpointsInSync, syncEndpoints } from "./endpoints/endpoint-sync.ts";
 import { ServerError } from "./errors.ts";
 import { toWireRange, type KeyRange } from "./calls/key-range.ts";
@@ -484,7 +484,7 @@ function openCore(options: ClientOptions, clusterChoice: ClusterChoice | undefin
     clock: options.runtime?.clock ?? new NodeClock(),
     timers: options.runtime?.timers ?? new NodeTimers(),
     random: options.runtime?.random ?? new NodeRandom(),
-    createChannel: options.runtime?.createChannel ?? createGrpcJsChannel,
+    createChannel: options.runtime?.createChannel ?? createHttp2Channel,
     logger: options.logger,
     tracer: options.tracer,
   };

@@ -15,29 +15,15 @@ import { NodeClock, NodeRandom, NodeTimers, sleep } from "@quorate/platform";
 
 import { TcpProxy } from "../../../test/support/tcp-proxy.ts";
 import { CallError, type Channel } from "../src/endpoints/channel.ts";
-import { createGrpcJsChannel } from "../src/endpoints/grpc-js-channel.ts";
 import { resolveOptions } from "../src/options.ts";
-import type { Runtime } from "../src/runtime.ts";
 import { connectTo, Refusal, ScriptedServer } from "./scripted-server.ts";
 
 const { range, put } = services.kv;
 const { authenticate } = services.auth;
 const header = { revision: 7 };
 
-type Network = Pick<Runtime, "createChannel">;
-
-/** A test for each kind of channel. */
-function testChannels(
-  title: string,
-  run: (runtime: Network, context: TestContext) => Promise<void>,
-): void {
-  for (const createChannel of [createGrpcJsChannel, createHttp2Channel])
-    test(`${title} (${createChannel.name})`, (context) => run({ createChannel }, context));
-}
-
-/** Replaces the look-ups of grpc-js and of `node:net`. */
+/** Replaces the look-ups of `node:net`. */
 function mockLookup(context: TestContext, lookup: () => Promise<LookupAddress[]>): void {
-  context.mock.method(dns.promises, "lookup", lookup);
   type Callback = (error: unknown, ...result: readonly unknown[]) => void;
   context.mock.method(dns, "lookup", (name: string, ...rest: [unknown, Callback] | [Callback]) => {
     const callback = rest.length === 2 ? rest[1] : rest[0];
@@ -104,25 +90,22 @@ test("A write is repeated only if it certainly had no effect", async () => {
   });
 });
 
-testChannels(
-  "A write whose connection broke after it was received is not repeated",
-  async (runtime) => {
-    let cut = (): void => undefined;
-    await using server = await silent(() => cut());
-    await using other = await serving();
-    await using proxy = await TcpProxy.start(server.port);
-    cut = () => proxy.cut();
-    await using client = connectTo([proxy, other], { runtime });
-    await assert.rejects(client.put("a", "1"), {
-      name: "TransportError",
-      code: "unavailable",
-      isOutcomeUnknown: true,
-    });
-    assert.deepEqual([server.count(put), other.count(put)], [1, 0]);
-    await client.put("a", "2");
-    assert.equal(other.count(put), 1, "the next write goes to the endpoint that works");
-  },
-);
+test("A write whose connection broke after it was received is not repeated", async () => {
+  let cut = (): void => undefined;
+  await using server = await silent(() => cut());
+  await using other = await serving();
+  await using proxy = await TcpProxy.start(server.port);
+  cut = () => proxy.cut();
+  await using client = connectTo([proxy, other]);
+  await assert.rejects(client.put("a", "1"), {
+    name: "TransportError",
+    code: "unavailable",
+    isOutcomeUnknown: true,
+  });
+  assert.deepEqual([server.count(put), other.count(put)], [1, 0]);
+  await client.put("a", "2");
+  assert.equal(other.count(put), 1, "the next write goes to the endpoint that works");
+});
 
 test("A stream is no success if its connection breaks before its last messages are read", async () => {
   const paused = Promise.withResolvers<void>();
@@ -135,7 +118,7 @@ test("A stream is no success if its connection breaks before its last messages a
     sent.resolve();
   });
   await using proxy = await TcpProxy.start(server.port);
-  await using client = connectTo([proxy], { runtime: { createChannel: createHttp2Channel } });
+  await using client = connectTo([proxy]);
   const chunks = client.maintenance.snapshot({})[Symbol.asyncIterator]();
   await chunks.next();
   paused.resolve();
@@ -147,9 +130,9 @@ test("A stream is no success if its connection breaks before its last messages a
   await assert.rejects(chunks.next(), { code: "unavailable" });
 });
 
-testChannels("An invalid write fails immediately, with a known outcome", async (runtime) => {
+test("An invalid write fails immediately, with a known outcome", async () => {
   await using server = await serving("lease-not-found");
-  await using client = connectTo([server], { runtime });
+  await using client = connectTo([server]);
   await assert.rejects(client.put("a", "1", { lease: 5n }), {
     name: "ServerError",
     code: "lease-not-found",
@@ -160,34 +143,31 @@ testChannels("An invalid write fails immediately, with a known outcome", async (
   assert.equal(server.count(put), 1);
 });
 
-testChannels(
-  "Deadline, signal and closing end a call, and the error says whether a write may have run",
-  async (runtime) => {
-    const controller = new AbortController();
-    const { signal } = controller;
-    const cause = new Error("the user left");
-    let onAsked = (): void => undefined;
-    await using server = await silent(() => onAsked());
-    const client = connectTo([server], { runtime });
-    await assert.rejects(client.put("a", "1", { deadlineMillis: 100 }), {
-      code: "deadline-exceeded",
-      isOutcomeUnknown: true,
-    });
-    onAsked = () => controller.abort(cause);
-    for (const isOutcomeUnknown of [true, false]) {
-      const refusal = { code: "cancelled", isOutcomeUnknown, cause };
-      await assert.rejects(client.put("a", "1", { signal }), refusal);
-    }
-    onAsked = () => client.close();
-    await assert.rejects(client.put("a", "1"), { code: "client-closed", isOutcomeUnknown: true });
-    await assert.rejects(client.get("a"), ClientClosedError);
-    assert.equal(server.count(put), 3);
-  },
-);
+test("Deadline, signal and closing end a call, and the error says whether a write may have run", async () => {
+  const controller = new AbortController();
+  const { signal } = controller;
+  const cause = new Error("the user left");
+  let onAsked = (): void => undefined;
+  await using server = await silent(() => onAsked());
+  const client = connectTo([server]);
+  await assert.rejects(client.put("a", "1", { deadlineMillis: 100 }), {
+    code: "deadline-exceeded",
+    isOutcomeUnknown: true,
+  });
+  onAsked = () => controller.abort(cause);
+  for (const isOutcomeUnknown of [true, false]) {
+    const refusal = { code: "cancelled", isOutcomeUnknown, cause };
+    await assert.rejects(client.put("a", "1", { signal }), refusal);
+  }
+  onAsked = () => client.close();
+  await assert.rejects(client.put("a", "1"), { code: "client-closed", isOutcomeUnknown: true });
+  await assert.rejects(client.get("a"), ClientClosedError);
+  assert.equal(server.count(put), 3);
+});
 
-testChannels("A deadline may be any number, however large", async (runtime) => {
+test("A deadline may be any number, however large", async () => {
   await using server = await serving();
-  await using client = connectTo([server], { runtime });
+  await using client = connectTo([server]);
   for (const deadlineMillis of [2 ** 31, Number.MAX_SAFE_INTEGER, Infinity]) {
     assert.equal((await client.put("a", "b", { deadlineMillis })).revision, 7);
   }
@@ -272,37 +252,34 @@ test("A client with a user works with a server without authentication", async ()
   assert.equal(server.count(authenticate), 1);
 });
 
-testChannels(
-  "TLS requires the given authority, the expected name, and a client certificate on request",
-  async (runtime) => {
-    const pem = (name: string): Buffer =>
-      readFileSync(new URL(`../../grpc/test/testdata/${name}.pem`, import.meta.url));
-    const ca = pem("ca");
-    const keyPair = { private_key: pem("server-key"), cert_chain: pem("server") };
-    const start = (isAsking: boolean): Promise<ScriptedServer> =>
-      new ScriptedServer()
-        .on(range, () => ({ header }))
-        .start(grpc.ServerCredentials.createSsl(ca, [keyPair], isAsking));
-    const read = async (endpoint: string, tls?: TlsOptions, options = {}): Promise<number> => {
-      await using client = connectTo([{ endpoint }], { runtime, ...(tls && { tls }) });
-      return (await client.range("a", options)).revision;
-    };
-    const assertRefused = (endpoint: string, tls?: TlsOptions): Promise<void> =>
-      assert.rejects(read(endpoint, tls, { deadlineMillis: 500 }), { code: "unavailable" });
-    await using server = await start(false);
-    assert.equal(await read(`https://${server.endpoint}`, { ca }), 7);
-    assert.equal(await read(server.endpoint, { ca }), 7, "tls makes host:port mean TLS");
-    await assertRefused(`https://${server.endpoint}`);
-    await assertRefused(`http://${server.endpoint}`, { ca });
-    await assertRefused(server.endpoint, { ca, serverName: "other.example" });
-    assert.equal(await read(server.endpoint, { ca, serverName: "127.0.0.1" }), 7);
-    await assertRefused(server.endpoint, { ca, serverName: "127.0.0.2" });
-    await using asking = await start(true);
-    const tls = { ca, cert: pem("client"), key: pem("client-key") };
-    assert.equal(await read(asking.endpoint, tls), 7);
-    await assertRefused(asking.endpoint, { ca });
-  },
-);
+test("TLS requires the given authority, the expected name, and a client certificate on request", async () => {
+  const pem = (name: string): Buffer =>
+    readFileSync(new URL(`../../grpc/test/testdata/${name}.pem`, import.meta.url));
+  const ca = pem("ca");
+  const keyPair = { private_key: pem("server-key"), cert_chain: pem("server") };
+  const start = (isAsking: boolean): Promise<ScriptedServer> =>
+    new ScriptedServer()
+      .on(range, () => ({ header }))
+      .start(grpc.ServerCredentials.createSsl(ca, [keyPair], isAsking));
+  const read = async (endpoint: string, tls?: TlsOptions, options = {}): Promise<number> => {
+    await using client = connectTo([{ endpoint }], { ...(tls && { tls }) });
+    return (await client.range("a", options)).revision;
+  };
+  const assertRefused = (endpoint: string, tls?: TlsOptions): Promise<void> =>
+    assert.rejects(read(endpoint, tls, { deadlineMillis: 500 }), { code: "unavailable" });
+  await using server = await start(false);
+  assert.equal(await read(`https://${server.endpoint}`, { ca }), 7);
+  assert.equal(await read(server.endpoint, { ca }), 7, "tls makes host:port mean TLS");
+  await assertRefused(`https://${server.endpoint}`);
+  await assertRefused(`http://${server.endpoint}`, { ca });
+  await assertRefused(server.endpoint, { ca, serverName: "other.example" });
+  assert.equal(await read(server.endpoint, { ca, serverName: "127.0.0.1" }), 7);
+  await assertRefused(server.endpoint, { ca, serverName: "127.0.0.2" });
+  await using asking = await start(true);
+  const tls = { ca, cert: pem("client"), key: pem("client-key") };
+  assert.equal(await read(asking.endpoint, tls), 7);
+  await assertRefused(asking.endpoint, { ca });
+});
 
 test("Each call has one span, named according to the RPC conventions", async () => {
   const traceId = "0af7651916cd43dd8448eb211c80319c";
@@ -353,19 +330,16 @@ test("Each call has one span, named according to the RPC conventions", async () 
   assert.deepEqual(headers, [traceId], "the server can continue the trace");
 });
 
-testChannels(
-  "A member restarted at another address is found by its name",
-  async (runtime, context) => {
-    await using server = await serving();
-    // No process listens at the old address.
-    const addresses = ["127.0.0.2"];
-    mockLookup(context, async () => [{ address: addresses.shift() ?? "127.0.0.1", family: 4 }]);
-    await using client = connect({ endpoints: [`moved.test:${server.port}`], runtime });
-    assert.equal((await client.put("a", "b", { deadlineMillis: 60_000 })).revision, 7);
-  },
-);
+test("A member restarted at another address is found by its name", async (context) => {
+  await using server = await serving();
+  // No process listens at the old address.
+  const addresses = ["127.0.0.2"];
+  mockLookup(context, async () => [{ address: addresses.shift() ?? "127.0.0.1", family: 4 }]);
+  await using client = connect({ endpoints: [`moved.test:${server.port}`] });
+  assert.equal((await client.put("a", "b", { deadlineMillis: 60_000 })).revision, 7);
+});
 
-testChannels("The error for an unreachable store contains the cause", async (runtime, context) => {
+test("The error for an unreachable store contains the cause", async (context) => {
   await using server = await serving();
   const closing = createServer((socket) => socket.destroy()).listen(0, "127.0.0.1");
   await once(closing, "listening");
@@ -380,7 +354,7 @@ testChannels("The error for an unreachable store contains the cause", async (run
     ["unix:/nowhere/socket", "no such socket"],
   ] as const;
   for (const [endpoint, cause] of cases) {
-    await using client = connect({ endpoints: endpoint, runtime });
+    await using client = connect({ endpoints: endpoint });
     await assert.rejects(client.put("a", "b"), (error: Error) => {
       const begin = `/etcdserverpb.KV/Put failed: No connection established to ${endpoint}: ${cause}`;
       assert.equal(error.message.slice(0, begin.length), begin);
@@ -409,44 +383,41 @@ test("Any number of calls and watches can share a signal without a leak warning"
 
 const settings = { headers: new Map<string, string>() };
 
-function openChannel(endpoint: string, { createChannel }: Network): Channel {
-  return createChannel(endpoint, resolveOptions({ endpoints: [endpoint] }), {
+function openChannel(endpoint: string): Channel {
+  return createHttp2Channel(endpoint, resolveOptions({ endpoints: [endpoint] }), {
     clock: new NodeClock(),
     timers: new NodeTimers(),
     random: new NodeRandom(),
-    createChannel,
+    createChannel: createHttp2Channel,
     logger: undefined,
     tracer: undefined,
   });
 }
 
-testChannels(
-  "A channel reports how each call ends; calls after closing were not sent",
-  async (runtime) => {
-    await using server = await new ScriptedServer().start();
-    const channel = openChannel(server.endpoint, runtime);
-    assert.equal(await channel.connect(60_000, undefined), true);
-    for (const code of [12, 14]) {
-      const unary = new Promise((resolve) => {
-        channel.unary(put.path, new Uint8Array(), settings, resolve);
-      });
-      const bidi = new Promise((onEnd) => {
-        const listener = { onMessage: () => undefined, onEnd };
-        channel.bidiStream(put.path, settings, listener).write(new Uint8Array());
-      });
-      const stream = channel.serverStream(put.path, new Uint8Array(), settings);
-      const next = stream[Symbol.asyncIterator]().next();
-      for (const end of [await unary, await bidi, await next.catch((error: unknown) => error)]) {
-        assert.ok(end instanceof CallError && end.grpcCode === code, String(end));
-        if (code === 14) assert.match(end.details, /^No connection established/);
-      }
-      channel.close();
+test("A channel reports how each call ends; calls after closing were not sent", async () => {
+  await using server = await new ScriptedServer().start();
+  const channel = openChannel(server.endpoint);
+  assert.equal(await channel.connect(60_000, undefined), true);
+  for (const code of [12, 14]) {
+    const unary = new Promise((resolve) => {
+      channel.unary(put.path, new Uint8Array(), settings, resolve);
+    });
+    const bidi = new Promise((onEnd) => {
+      const listener = { onMessage: () => undefined, onEnd };
+      channel.bidiStream(put.path, settings, listener).write(new Uint8Array());
+    });
+    const stream = channel.serverStream(put.path, new Uint8Array(), settings);
+    const next = stream[Symbol.asyncIterator]().next();
+    for (const end of [await unary, await bidi, await next.catch((error: unknown) => error)]) {
+      assert.ok(end instanceof CallError && end.grpcCode === code, String(end));
+      if (code === 14) assert.match(end.details, /^No connection established/);
     }
-    assert.equal(await channel.connect(60_000, undefined), false);
-  },
-);
+    channel.close();
+  }
+  assert.equal(await channel.connect(60_000, undefined), false);
+});
 
-testChannels("A cancelled stream reports its end and no more messages", async (runtime) => {
+test("A cancelled stream reports its end and no more messages", async () => {
   const { watch } = services.watch;
   await using server = await new ScriptedServer()
     .onStream(watch, async (stream) => {
@@ -454,7 +425,7 @@ testChannels("A cancelled stream reports its end and no more messages", async (r
       for (let i = 0; i < 100; i += 1) stream.send({ header: { revision: i + 1 } });
     })
     .start();
-  const channel = openChannel(server.endpoint, runtime);
+  const channel = openChannel(server.endpoint);
   assert.equal(await channel.connect(60_000, undefined), true);
   let isCancelled = false;
   let isToldMore = false;
@@ -492,78 +463,72 @@ test("A read whose deadline fires a moment early fails with it, and is not tried
   await assert.rejects(client.get("a", { deadlineMillis: 100 }), { code: "deadline-exceeded" });
 });
 
-testChannels(
-  "An open stream keeps its connection when new calls get another one",
-  async (runtime) => {
-    const { watch } = services.watch;
-    const isGivenUp = Promise.withResolvers<void>();
-    await using server = await new ScriptedServer()
-      .on(range, () => new Promise(() => undefined))
-      .onStream(watch, async (stream) => {
-        await stream.next();
-        stream.send({ header, created: true });
-        await isGivenUp.promise;
-        stream.send({ events: [{ kv: { key: Buffer.from("a"), modRevision: 8 } }] });
-        await stream.next();
-      })
-      .start();
-    await using proxy = await TcpProxy.start(server.port);
-    const keepalive = { timeMillis: 1_000, timeoutMillis: 600_000 };
-    await using client = connectTo([proxy], { runtime, keepalive });
-    const watcher = client.watch("a");
-    await watcher.whenCreated();
-    const read = client.get("a", { deadlineMillis: 100 });
-    await assert.rejects(read, { code: "deadline-exceeded" });
-    // On a busy machine the new connection takes longer than one deadline.
-    let code: unknown = "unavailable";
-    for (let left = 600; code === "unavailable" && left > 0; left -= 1)
-      code = await client.get("a", { deadlineMillis: 100 }).catch((error) => error.code);
-    assert.equal(code, "deadline-exceeded");
-    assert.equal(proxy.accepted, 2);
-    // The old connection must also outlast its next ping.
-    await sleep(client.runtime.timers, 1.5 * keepalive.timeMillis);
-    isGivenUp.resolve();
-    for await (const event of watcher) {
-      assert.equal(event.kv.modRevision, 8);
-      break;
-    }
-    assert.equal(server.count(watch), 1);
-  },
-);
+test("An open stream keeps its connection when new calls get another one", async () => {
+  const { watch } = services.watch;
+  const isGivenUp = Promise.withResolvers<void>();
+  await using server = await new ScriptedServer()
+    .on(range, () => new Promise(() => undefined))
+    .onStream(watch, async (stream) => {
+      await stream.next();
+      stream.send({ header, created: true });
+      await isGivenUp.promise;
+      stream.send({ events: [{ kv: { key: Buffer.from("a"), modRevision: 8 } }] });
+      await stream.next();
+    })
+    .start();
+  await using proxy = await TcpProxy.start(server.port);
+  const keepalive = { timeMillis: 1_000, timeoutMillis: 600_000 };
+  await using client = connectTo([proxy], { keepalive });
+  const watcher = client.watch("a");
+  await watcher.whenCreated();
+  const read = client.get("a", { deadlineMillis: 100 });
+  await assert.rejects(read, { code: "deadline-exceeded" });
+  // On a busy machine the new connection takes longer than one deadline.
+  let code: unknown = "unavailable";
+  for (let left = 600; code === "unavailable" && left > 0; left -= 1)
+    code = await client.get("a", { deadlineMillis: 100 }).catch((error) => error.code);
+  assert.equal(code, "deadline-exceeded");
+  assert.equal(proxy.accepted, 2);
+  // The old connection must also outlast its next ping.
+  await sleep(client.runtime.timers, 1.5 * keepalive.timeMillis);
+  isGivenUp.resolve();
+  for await (const event of watcher) {
+    assert.equal(event.kv.modRevision, 8);
+    break;
+  }
+  assert.equal(server.count(watch), 1);
+});
 
-testChannels(
-  "Streams cancelled immediately after opening leave nothing on the server",
-  async (runtime) => {
-    const { watch } = services.watch;
-    let open = 0;
-    await using server = await new ScriptedServer()
-      .onStream(watch, async (stream) => {
-        open += 1;
-        while ((await stream.next()) !== undefined);
-        open -= 1;
-      })
-      .on(put, () => ({ header }))
-      .start();
-    const channel = openChannel(server.endpoint, runtime);
-    assert.equal(await channel.connect(60_000, undefined), true);
-    const ended = Array.from({ length: 5 }, async (_, microtasks) => {
-      const { promise, resolve } = Promise.withResolvers<unknown>();
-      const listener = { onMessage: () => undefined, onEnd: resolve };
-      const call = channel.bidiStream(watch.path, settings, listener);
-      call.write(watch.encodeRequest({}));
-      for (let passed = 0; passed < microtasks; passed += 1) await Promise.resolve();
-      call.cancel();
-      await promise;
-    });
-    await Promise.all(ended);
-    // The response comes after everything sent earlier has arrived.
-    await new Promise((resolve) => channel.unary(put.path, new Uint8Array(), settings, resolve));
-    while (open > 0) await setImmediate();
-    channel.close();
-  },
-);
+test("Streams cancelled immediately after opening leave nothing on the server", async () => {
+  const { watch } = services.watch;
+  let open = 0;
+  await using server = await new ScriptedServer()
+    .onStream(watch, async (stream) => {
+      open += 1;
+      while ((await stream.next()) !== undefined);
+      open -= 1;
+    })
+    .on(put, () => ({ header }))
+    .start();
+  const channel = openChannel(server.endpoint);
+  assert.equal(await channel.connect(60_000, undefined), true);
+  const ended = Array.from({ length: 5 }, async (_, microtasks) => {
+    const { promise, resolve } = Promise.withResolvers<unknown>();
+    const listener = { onMessage: () => undefined, onEnd: resolve };
+    const call = channel.bidiStream(watch.path, settings, listener);
+    call.write(watch.encodeRequest({}));
+    for (let passed = 0; passed < microtasks; passed += 1) await Promise.resolve();
+    call.cancel();
+    await promise;
+  });
+  await Promise.all(ended);
+  // The response comes after everything sent earlier has arrived.
+  await new Promise((resolve) => channel.unary(put.path, new Uint8Array(), settings, resolve));
+  while (open > 0) await setImmediate();
+  channel.close();
+});
 
-testChannels("A channel closed while connecting does not reconnect", async (runtime) => {
+test("A channel closed while connecting does not reconnect", async () => {
   const accepted: Socket[] = [];
   // Sends nothing, so the channel keeps connecting.
   const server = createServer((socket) => {
@@ -572,7 +537,7 @@ testChannels("A channel closed while connecting does not reconnect", async (runt
   await once(server, "listening");
   const address = server.address();
   assert.ok(address !== null && typeof address !== "string");
-  const channel = openChannel(`127.0.0.1:${address.port}`, runtime);
+  const channel = openChannel(`127.0.0.1:${address.port}`);
   const connecting = channel.connect(60_000, undefined);
   await once(server, "connection");
   channel.close();
@@ -587,7 +552,7 @@ testChannels("A channel closed while connecting does not reconnect", async (runt
   assert.equal(accepted.length, 2);
 });
 
-testChannels("Messages of any size arrive whole and in order, up to the limit", async (runtime) => {
+test("Messages of any size arrive whole and in order, up to the limit", async () => {
   const echo = {
     path: "/test.Echo/Echo",
     decodeRequest: (bytes: Uint8Array) => bytes,
@@ -603,7 +568,7 @@ testChannels("Messages of any size arrive whole and in order, up to the limit", 
     })
     .on(range, () => ({ kvs: [{ value: Buffer.alloc(2_000) }] }))
     .start();
-  const channel = openChannel(server.endpoint, runtime);
+  const channel = openChannel(server.endpoint);
   assert.equal(await channel.connect(60_000, undefined), true);
   const received: Uint8Array[] = [];
   const end = await new Promise((onEnd) => {
@@ -619,19 +584,19 @@ testChannels("Messages of any size arrive whole and in order, up to the limit", 
     received.map((each) => Buffer.from(each)),
     [...sent, ...sent],
   );
-  await using client = connectTo([server], { runtime, maxMessageBytes: 1_024 });
+  await using client = connectTo([server], { maxMessageBytes: 1_024 });
   const refusal = { code: "resource-exhausted", isOutcomeUnknown: false };
   await assert.rejects(client.get("a"), refusal);
   await assert.rejects(client.put("a", Buffer.alloc(2_000)), refusal);
 });
 
-testChannels("A call without a deadline ends when pings get no response", async (runtime) => {
+test("A call without a deadline ends when pings get no response", async () => {
   let hold = (): void => undefined;
   await using server = await silent(() => hold());
   await using proxy = await TcpProxy.start(server.port);
   hold = () => proxy.hold();
   const keepalive = { timeMillis: 1_000, timeoutMillis: 50 };
-  await using client = connectTo([proxy], { runtime, keepalive });
+  await using client = connectTo([proxy], { keepalive });
   await assert.rejects(client.put("a", "1", { deadlineMillis: Infinity }), {
     code: "unavailable",
     isOutcomeUnknown: true,

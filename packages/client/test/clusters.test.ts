@@ -7,12 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { services, wireErrors } from "@quorate/api";
-import {
-  askAuthRevision,
-  createHttp2Channel,
-  StoreGuard,
-  StoreReplacedError,
-} from "@quorate/client";
+import { askAuthRevision, StoreGuard, StoreReplacedError } from "@quorate/client";
 import { NodeFileSystem } from "@quorate/platform";
 
 import { TcpProxy } from "../../../test/support/tcp-proxy.ts";
@@ -104,27 +99,25 @@ test("Surveys on the client's own connections find a recovery, and connect only 
 });
 
 test("Behind a load balancer, the client connects again until it reaches its cluster", async () => {
-  for (const runtime of [{}, { createChannel: createHttp2Channel }]) {
-    await using own = await startCluster(1n, 50);
-    await using other = await startCluster(2n, 70);
-    const ports = [own.port, other.port];
-    const sockets = new Array<Socket>();
-    const balancer = createServer((socket) => {
-      const target = connectTcp(ports.shift() ?? own.port, "127.0.0.1");
-      for (const each of [socket, target]) sockets.push(each.on("error", () => undefined));
-      socket.pipe(target).pipe(socket);
-    }).listen(0, "127.0.0.1");
-    await once(balancer, "listening");
-    const { port } = balancer.address() as AddressInfo;
-    await using client = connectTo([{ endpoint: `127.0.0.1:${port}` }], { ...patient, runtime });
-    try {
-      await client.get("a");
-      for (const socket of sockets) socket.destroy();
-      assert.equal((await client.range("a")).revision, 50);
-      assert.equal(other.count(kv.range), 1);
-    } finally {
-      balancer.close();
-    }
+  await using own = await startCluster(1n, 50);
+  await using other = await startCluster(2n, 70);
+  const ports = [own.port, other.port];
+  const sockets = new Array<Socket>();
+  const balancer = createServer((socket) => {
+    const target = connectTcp(ports.shift() ?? own.port, "127.0.0.1");
+    for (const each of [socket, target]) sockets.push(each.on("error", () => undefined));
+    socket.pipe(target).pipe(socket);
+  }).listen(0, "127.0.0.1");
+  await once(balancer, "listening");
+  const { port } = balancer.address() as AddressInfo;
+  await using client = connectTo([{ endpoint: `127.0.0.1:${port}` }], { ...patient });
+  try {
+    await client.get("a");
+    for (const socket of sockets) socket.destroy();
+    assert.equal((await client.range("a")).revision, 50);
+    assert.equal(other.count(kv.range), 1);
+  } finally {
+    balancer.close();
   }
 });
 

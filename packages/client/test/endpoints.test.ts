@@ -9,7 +9,7 @@ import { Backoff } from "@quorate/platform";
 
 import { EndpointSet } from "../src/endpoints/endpoint-set.ts";
 import { ServerError, TransportError } from "../src/errors.ts";
-import { createGrpcJsChannel } from "../src/endpoints/grpc-js-channel.ts";
+import { createHttp2Channel } from "../src/http2/http2-channel.ts";
 import { resolveOptions } from "../src/options.ts";
 import {
   classifyError,
@@ -27,7 +27,7 @@ function endpointSet(...names: string[]): [EndpointSet, (millis: number) => void
     clock: new SimClock(scheduler),
     timers: new SimTimers(scheduler),
     random,
-    createChannel: createGrpcJsChannel,
+    createChannel: createHttp2Channel,
     logger: undefined,
     tracer: undefined,
   });

@@ -13,7 +13,7 @@ import {
 } from "@quorate/client";
 import { SimClock, SimScheduler, SimTimers } from "../../../test/support/sim/index.ts";
 
-import { createGrpcJsChannel } from "../src/endpoints/grpc-js-channel.ts";
+import { createHttp2Channel } from "../src/http2/http2-channel.ts";
 import { LeaseHolder } from "../src/leases/lease-holder.ts";
 
 const { leaseGrant, leaseKeepAlive, leaseRevoke } = services.lease;
@@ -163,7 +163,7 @@ function hold(ttlSeconds: number) {
         clock: { monotonicMillis: now, wallMillis: () => 0 },
         random,
         timers: new SimTimers(scheduler),
-        createChannel: createGrpcJsChannel,
+        createChannel: createHttp2Channel,
         logger: undefined,
         tracer: undefined,
       },

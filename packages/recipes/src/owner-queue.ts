@@ -447,11 +447,7 @@ export async function look(
   const read = session.client
     .txn()
     .then(op.get(key, { keysOnly: true }), op.get({ prefix }, newestOlder));
-  const seen = await untilAvailable(
-    session.client,
-    () => read.commit({ signal: either }),
-    either,
-  );
+  const seen = await untilAvailable(session.client, () => read.commit({ signal: either }), either);
   if (!seen.succeeded) throw new NotOwnerError("look at", key);
   const [own, older] = seen.results;
   if (own.kvs[0]?.createRevision !== createRevision) {
@@ -474,7 +470,9 @@ async function waitForChange(
 ): Promise<void> {
   const { session, key } = place;
   const over = new AbortController();
-  const either = AbortSignal.any([signal, session.lost, over.signal].filter((each) => each !== undefined));
+  const either = AbortSignal.any(
+    [signal, session.lost, over.signal].filter((each) => each !== undefined),
+  );
   const options = {
     startRevision: revision + 1,
     only: "deletes",

@@ -76,8 +76,7 @@ async function findBlocker(
 ): Promise<KeyValue | undefined> {
   const { client } = session;
   const either = AbortSignal.any([signal, session.lost].filter((each) => each !== undefined));
-  const read = () =>
-    readOldest(client, prefix, admission.limit, { signal: either }, occupants);
+  const read = () => readOldest(client, prefix, admission.limit, { signal: either }, occupants);
   try {
     const { kvs } = await untilAvailable(client, read, either);
     return findBlockers(session, prefix, kvs.toReversed(), admission).at(-1);

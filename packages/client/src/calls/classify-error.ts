@@ -103,9 +103,7 @@ const definiteCodes: ReadonlySet<number> = new Set<number>([
   statusCode.unauthenticated,
 ]);
 
-/**
- * Texts of grpc-js for requests that never left this process or that the server never processed.
- */
+/** Texts for requests that never left this process or that the server never processed. */
 const notSentPattern =
   /^(No connection established|Name resolution failed|Stream refused by server)/;
 const tooLargePattern = /^(grpc: received message larger than max|Attempted to send message)/;
@@ -144,7 +142,7 @@ export function toError(call: FailedCall, cause?: unknown): ServerError | Transp
 }
 
 function transportCode(call: FailedCall): TransportErrorCode {
-  // The caller did not cancel: grpc-js reports some broken connections as CANCELLED.
+  // The caller did not cancel: gRPC reports some broken connections as CANCELLED.
   if (call.grpcCode === statusCode.cancelled && isConnectionTrouble(call)) return "unavailable";
   return transportCodes.get(call.grpcCode) ?? "transport-failure";
 }
@@ -153,7 +151,8 @@ function isDefinite(call: FailedCall): boolean {
   if (definiteTexts.has(call.details)) return true;
   if (call.grpcCode === statusCode.unavailable && notSentPattern.test(call.details)) return true;
   if (call.grpcCode === statusCode.resourceExhausted) return tooLargePattern.test(call.details);
-  // If grpc-js cannot decompress a response, it reports this code too. That write did happen.
+  // gRPC also has this code for a response that cannot be decompressed.
+  // That write did happen.
   if (call.grpcCode === statusCode.unimplemented) return call.details.startsWith("unknown ");
   return definiteCodes.has(call.grpcCode);
 }
@@ -176,7 +175,7 @@ function isConnectionTrouble(call: FailedCall): boolean {
       return true;
     case statusCode.cancelled:
     case statusCode.internal:
-      // Connections that break during a call appear with these codes and with texts of grpc-js.
+      // Connections that break during a call appear with these codes, in gRPC's own words.
       return /RST_STREAM|Call cancelled|without gRPC status|Premature/.test(call.details);
     case statusCode.unknown:
       return call.details === text("not-primary-lessor");

@@ -1,4 +1,3 @@
-
 import type { Channel, ChannelCall } from "../endpoints/channel.ts";
 
 /** An attempt that is still open. @internal */
@@ -27,7 +26,9 @@ export class LateAttempts<Outcome> implements Disposable {
 
   constructor(callerSignal: AbortSignal | undefined) {
     this.#callerSignal = callerSignal;
-    this.#linked = AbortSignal.any([callerSignal, this.#arrived.signal].filter((each) => each !== undefined));
+    this.#linked = AbortSignal.any(
+      [callerSignal, this.#arrived.signal].filter((each) => each !== undefined),
+    );
   }
 
   /** Aborts with the caller's signal, or when there is an outcome to take. */
@@ -63,7 +64,9 @@ export class LateAttempts<Outcome> implements Disposable {
     const outcome = this.#outcomes.shift();
     if (outcome !== undefined && this.#outcomes.length === 0) {
       this.#arrived = new AbortController();
-      this.#linked = AbortSignal.any([this.#callerSignal, this.#arrived.signal].filter((each) => each !== undefined));
+      this.#linked = AbortSignal.any(
+        [this.#callerSignal, this.#arrived.signal].filter((each) => each !== undefined),
+      );
     }
     return outcome;
   }

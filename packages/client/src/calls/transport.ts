@@ -440,7 +440,9 @@ export class Transport {
     // An attempt with no time left would only hide the error of the previous attempt.
     if (leftMillis < timerSlackMillis) return false;
     const leasesMillis = options.withoutToken === true ? this.budget.maxPauseMillis() : Infinity;
-    const signal = AbortSignal.any([call.late?.signal ?? options.signal, this.closedSignal].filter((each) => each !== undefined));
+    const signal = AbortSignal.any(
+      [call.late?.signal ?? options.signal, this.closedSignal].filter((each) => each !== undefined),
+    );
     const isUrgent = outgoing.isUrgent === true || leasesMillis < Infinity;
     const isPaid = await this.budget.spendOnRetry(Math.min(leftMillis, leasesMillis), {
       signal,
@@ -611,7 +613,7 @@ export class Transport {
     }
     const headers = token === undefined ? call.headers : new Map(call.headers).set("token", token);
     const first = Promise.withResolvers<Outcome<Result>>();
-    let settle = first.resolve;
+    let settle: (outcome: Outcome<Result>) => void = first.resolve;
     const sent = outgoing.send(channel, { headers, deadlineMillis: leftMillis }, (result) => {
       this.#calls.delete(sent);
       stopWaiting();

@@ -20,7 +20,7 @@ const certificateRefusals: readonly (readonly [RegExp, string])[] = [
 /** Error texts of Node and OpenSSL, and how we report them. */
 const reasons: readonly (readonly [RegExp, string, TlsFailure?])[] = [
   [/ECONNREFUSED/, "connection refused, nobody listens there"],
-  [/Name resolution failed|ENOTFOUND|EAI_AGAIN/, "host not found"],
+  [/ENOTFOUND|EAI_AGAIN/, "host not found"],
   [/ENOENT/, "no such socket"],
   [/wrong version number/, "there is no TLS, http:// may be right", "no-tls"],
   ...certificateRefusals.map((each) => [...each, "client-certificate"] as const),
@@ -61,8 +61,5 @@ export function tlsFailureOf(error: unknown): TlsFailure | undefined {
 function explain(failure: string): readonly [reason: string, tls: TlsFailure | undefined] {
   const known = reasons.find(([pattern]) => pattern.test(failure));
   if (known !== undefined) return [known[1], known[2]];
-  const reason = failure
-    .replace(/^No connection established\. Last error: (Error: )?/, "")
-    .replace(/( \([^()]*Z\))?\s*\. Resolution note: .*$/s, "");
-  return [reason, reason.includes("certificate") ? "server-certificate" : undefined];
+  return [failure, failure.includes("certificate") ? "server-certificate" : undefined];
 }

@@ -1,6 +1,6 @@
 /** The address of an endpoint and whether it uses TLS. @internal */
 export interface EndpointAddress {
-  /** Target as grpc-js takes it: `host:port`, `[v6]:port` or `unix:path`. */
+  /** `host:port`, `[v6]:port` or `unix:path`. */
   readonly target: string;
   /** True for https, false for http and unix, undefined if the text does not say. */
   readonly secure: boolean | undefined;

@@ -1,4 +1,3 @@
-
 import { Endpoint } from "./endpoint.ts";
 import type { ResolvedOptions } from "../resolved-options.ts";
 import { RetryBudget } from "../calls/retry-budget.ts";

@@ -259,9 +259,7 @@ export class Endpoint {
     try {
       return await Promise.race([
         this.#doubt?.promise ?? this.#channel.connect(waitMillis, either),
-        spare
-          .connect(waitMillis, either)
-          .then((isUp) => (isUp ? "spare is up" : "spare is down")),
+        spare.connect(waitMillis, either).then((isUp) => (isUp ? "spare is up" : "spare is down")),
       ]);
     } finally {
       over.abort();

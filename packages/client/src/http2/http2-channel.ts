@@ -1,8 +1,5 @@
 /**
- * {@link Channel} on `node:http2` alone, for programs that make very many small calls.
- *
- * grpc-js makes a system call for each message of a stream, and passes each call through five
- * layers for balancing and retries, which this client does itself. Hot: test/bench/discovery.
+ * {@link Channel} on `node:http2`. Hot: test/bench/discovery.
  */
 import { isIP, connect as connectTcp, type Socket } from "node:net";
 import { connect as connectTls, createSecureContext, type SecureContext } from "node:tls";
@@ -26,7 +23,7 @@ import { statusCode } from "../calls/status-code.ts";
 import { Http2Call } from "./http2-call.ts";
 import { Http2Connection } from "./http2-connection.ts";
 
-/** Makes the channel of an endpoint, for `ClientOptions.runtime.createChannel`. */
+/** Makes the channel of an endpoint on real sockets. */
 export function createHttp2Channel(
   endpoint: string,
   options: ResolvedOptions,

@@ -156,7 +156,9 @@ export class Mirror<Row> implements AsyncIterable<MirrorUpdate<Row>>, Disposable
     this.#range = range;
     this.#options = options;
     if (options.known !== undefined) this.#rows = new Map(options.known);
-    this.#closed = AbortSignal.any([this.#closer.signal, options.signal, client.closed].filter((each) => each !== undefined));
+    this.#closed = AbortSignal.any(
+      [this.#closer.signal, options.signal, client.closed].filter((each) => each !== undefined),
+    );
     this.#age = options.age ?? new WatchAge(client, range);
   }
 
