@@ -1,6 +1,0 @@
-export {
-  describeFlags,
-  parseProgram,
-  type ProgramSettings,
-  storeFlags,
-} from "./deprecated-settings.ts";
