@@ -264,15 +264,6 @@ export interface RuleChange {
 export type { DryRunResult, MetricDetails, SeriesExplanation } from "@quorate/operations";
 export type { AppliedFile, ChangedRule } from "@quorate/operations";
 
-/**
- * A report as text. @deprecated No route responds with it any more: the page renders typed results.
- */
-export interface Printed {
-  readonly output: string;
-  readonly notes: string;
-  readonly isFailed: boolean;
-}
-
 /** The cardinality of the series that arrive at an aggregator, and how much the rules reduce it. */
 export interface Costs {
   /** When sampling the arriving series began, and when it ends or has ended. */

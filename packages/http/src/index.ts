@@ -10,7 +10,6 @@ export {
   type ReachValues,
   toReachAndRest,
 } from "./client/settings.ts";
-export { withTimeLimit } from "./client/time-limit.ts";
 export { credentialsOf } from "./credentials.ts";
 export { createApp } from "./express.ts";
 export {

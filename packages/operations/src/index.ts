@@ -1,4 +1,3 @@
-export { withTimeLimit } from "@quorate/http";
 export { aggregatorSettings, type AggregatorSettings } from "./advice/aggregator-settings.ts";
 export { checkReaders, checkRules } from "./advice/conflicts.ts";
 export { dryRun, type DryRunRequest, type DryRunResult, type Unchecked } from "./advice/dry-run.ts";

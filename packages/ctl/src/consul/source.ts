@@ -1,6 +1,6 @@
 /** Reads a running Consul. */
 import type { ConnectionOptions } from "node:tls";
-import { readBytes, request, withTimeLimit } from "@quorate/operations";
+import { readBytes, request } from "@quorate/operations";
 import { decodeSecret, sleep, NodeTimers } from "@quorate/platform";
 import { CommandLineError } from "@quorate/program";
 import type { Context } from "../program/context.ts";
@@ -66,7 +66,7 @@ export async function openSource(
         ...(body !== undefined && { method: "PUT", body: JSON.stringify(body) }),
         // Following a redirect would send the token to another host.
         followsRedirects: false,
-        signal: withTimeLimit(signal, requestMillis),
+        signal: AbortSignal.any([signal, AbortSignal.timeout(requestMillis)]),
         tls: base.protocol === "https:" ? tls : undefined,
       });
       if (![429, 500, 503].includes(reply.status) || isOff(reply) || attempt === attempts)

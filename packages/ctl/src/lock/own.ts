@@ -1,7 +1,6 @@
 /** `lock` and `elect`. Both hold a lock or leadership while a command runs, or until Ctrl-C. */
 import { once } from "node:events";
 import type { Header, KeyValue } from "@quorate/client";
-import { LinkedSignal } from "@quorate/platform";
 import { CommandLineError } from "@quorate/program";
 import { Election, Mutex, openSession, type Ownership, type Session } from "@quorate/recipes";
 import { bytesOf } from "../keys/key-range.ts";
@@ -99,9 +98,9 @@ async function own(context: Context, { what, ttlSeconds, command, acquire }: Cla
     };
     checkHeld("");
     if (command.length === 0) {
-      using over = new LinkedSignal(signal, lost);
+      const over = AbortSignal.any([signal, lost]);
       await printOwner(context, header, ...kvs);
-      if (!over.signal.aborted) await once(over.signal, "abort");
+      if (!over.aborted) await once(over, "abort");
       return checkHeld("");
     }
     const variables = {

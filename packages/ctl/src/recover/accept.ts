@@ -13,7 +13,7 @@ export async function accept(
   if (history === undefined) {
     throw new Failure(
       "error",
-      "Cannot accept the store: etcd and members before 0.4.0 state no history. Delete known-store.json in the --data-dir of each program, and restart it.",
+      "Cannot accept the store: etcd states no history. Delete known-store.json in the --data-dir of each program, and restart it.",
     );
   }
   const { header, hasUsers } = history;
@@ -29,7 +29,5 @@ export async function accept(
   if (flags["dry-run"]) return;
   await confirm(context, flags, { needsYes: true, describe: () => "No data are changed." });
   await acceptStore(client, history);
-  context.output.note(
-    "Accepted. The programs follow within seconds, without a restart. Those of 0.3.0 do not read this; their /readyz says what they need.",
-  );
+  context.output.note("Accepted. The programs follow within seconds, without a restart.");
 }

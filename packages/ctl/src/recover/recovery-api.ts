@@ -4,7 +4,7 @@ import { stat } from "node:fs/promises";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import type { ConnectionOptions } from "node:tls";
-import { send, withTimeLimit } from "@quorate/http";
+import { send } from "@quorate/http";
 import { codeOf, messageOf, parseFields } from "@quorate/platform";
 import { type Plan, recoverySocketName } from "@quorate/snapshot";
 import type { Context } from "../program/context.ts";
@@ -78,7 +78,8 @@ export async function requestPlan(
   { upload, millis }: { readonly upload?: string | undefined; readonly millis?: number } = {},
 ): Promise<Plan> {
   const method = query["plan"] === undefined ? "GET" : "POST";
-  const limit = millis === undefined ? signal : withTimeLimit(signal, millis);
+  const limit =
+    millis === undefined ? signal : AbortSignal.any([signal, AbortSignal.timeout(millis)]);
   let isAccepted = false;
   const { status, body } = await send({
     ...way,
@@ -107,8 +108,8 @@ export async function requestPlan(
       throw new Failure("badConnection", `Cannot reach ${name}: ${reasonOf(error, way)}`, error);
     });
   if (status === 200) return toPlan(name, body);
-  const old = "it runs without --join, or an earlier release; restart the members with --join";
-  throw new Failure("error", `${name}: ${status === 404 ? old : body.trim()}`);
+  const unserved = "it runs without --join; restart the members with --join";
+  throw new Failure("error", `${name}: ${status === 404 ? unserved : body.trim()}`);
 }
 
 /**
@@ -122,20 +123,8 @@ export function isRefusal(error: unknown): boolean {
 
 function toPlan(name: string, body: string): Plan {
   const fields: object = parseFields(body);
-  if ("progress" in fields && "advice" in fields)
-    return "names" in fields ? (fields as Plan) : fromOldRelease(fields as Plan);
+  if ("progress" in fields && "names" in fields) return fields as Plan;
   throw new Failure("error", `${name} does not respond as a member of Quorate`);
-}
-
-/** Members up to 0.4.0 have the names, and some of the silent URLs, only in their sentences. */
-function fromOldRelease(plan: Omit<Plan, "names" | "silentUrls"> & Partial<Plan>): Plan {
-  const { members, progress, silentUrls = [] } = plan;
-  const subjects = members.map((line) => /^"(?:[^"\\]|\\.)*"|^\S*/.exec(line)?.[0] ?? "");
-  return {
-    ...plan,
-    names: subjects.slice(0, progress.responding).map((name) => String(JSON.parse(name))),
-    silentUrls: [...silentUrls, ...subjects.slice(progress.responding)],
-  };
 }
 
 function reasonOf(error: unknown, { socketPath }: Pick<Way, "socketPath">): string {

@@ -8,7 +8,7 @@
  */
 import { type Client, EtcdError, type Lease, Mirror } from "@quorate/client";
 import { failureReason, oneLine } from "@quorate/operations";
-import { Deadline, LinkedSignal, onAbort, redactUrls, sleep, within } from "@quorate/platform";
+import { Deadline, onAbort, redactUrls, sleep, within } from "@quorate/platform";
 import {
   type ActiveProbe,
   AllowedTargets,
@@ -106,8 +106,7 @@ export class Registration {
     let waitMillis = Math.min(startupMillis, intervalMillis);
     while (await sleep(timers, waitMillis, signal)) {
       using deadline = new Deadline(timers, timeoutMillis);
-      using either = new LinkedSignal(deadline.signal, signal);
-      const result = await runProbe(probe, targets, either.signal);
+      const result = await runProbe(probe, targets, AbortSignal.any([deadline.signal, signal]));
       if (signal.aborted) return;
       const before = this.#state?.status;
       const status = thresholds.add(result.status, before);
@@ -172,8 +171,7 @@ export class Registration {
   /** Updates the rows after each change, until the lease is lost or the program ends. */
   async #serve(lease: Lease): Promise<void> {
     const failed = new AbortController();
-    using over = new LinkedSignal(this.#ended.signal, lease.lost, failed.signal);
-    const { signal } = over;
+    const signal = AbortSignal.any([this.#ended.signal, lease.lost, failed.signal]);
     const { registryKey, catalogKey } = this.#rows;
     const isInCatalog = await this.#rows.checkPermission({ signal });
     try {
@@ -183,9 +181,9 @@ export class Registration {
         });
       while (!signal.aborted && this.#state !== undefined) {
         this.#changed = new AbortController();
-        using woken = new LinkedSignal(signal, this.#changed.signal);
+        const woken = AbortSignal.any([signal, this.#changed.signal]);
         this.#noteOutcome(await this.#rows.update(this.#state, lease.id, { signal }));
-        if (!woken.aborted) await new Promise<void>((resolve) => onAbort(woken.signal, resolve));
+        if (!woken.aborted) await new Promise<void>((resolve) => onAbort(woken, resolve));
       }
     } finally {
       failed.abort();

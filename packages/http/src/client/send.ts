@@ -4,7 +4,6 @@ import { exchange, type Incoming, type Outgoing } from "./exchange.ts";
 import { abortErrorOf, isReset } from "./failure.ts";
 import { proxyFor } from "./proxy.ts";
 import { signIn } from "./sign-in.ts";
-import { withTimeLimit } from "./time-limit.ts";
 
 /** A request for {@link send}. */
 export interface HttpRequest extends Outgoing {
@@ -93,7 +92,9 @@ export function retryAfterMillis(header: string | undefined, wallMillis: number)
 
 async function follow(given: HttpRequest): Promise<HttpResponse> {
   const { timeoutMillis, reach = {}, method = "GET", body } = given;
-  const signal = timeoutMillis ? withTimeLimit(given.signal, timeoutMillis) : given.signal;
+  const limit = timeoutMillis ? AbortSignal.timeout(Math.ceil(timeoutMillis)) : undefined;
+  const signal =
+    limit && given.signal ? AbortSignal.any([given.signal, limit]) : (limit ?? given.signal);
   let url = reach.sigv4 === undefined ? given.url : withCanonicalQuery(given.url);
   let { headers = {}, tls } = given;
   const message = { method, url, headers, body: typeof body === "function" ? undefined : body };

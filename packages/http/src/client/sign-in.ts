@@ -2,7 +2,6 @@
 import { onAbort } from "@quorate/platform";
 import { abortErrorOf } from "./failure.ts";
 import type { Credential, Message, Reach } from "./reach.ts";
-import { withTimeLimit } from "./time-limit.ts";
 
 /** What signs one request in. */
 export interface Proof {
@@ -84,7 +83,7 @@ class Renewal {
 
   async #ask(): Promise<Credential> {
     this.#askedMillis = this.#now();
-    const limit = withTimeLimit(undefined, obtainMillis);
+    const limit = AbortSignal.timeout(obtainMillis);
     this.#held = await until(limit, this.#obtain(limit)).catch((error: unknown) => {
       if (!limit.aborted) throw error;
       throw new Error(`the issuer of its credentials has not responded within ${obtainMillis} ms`);

@@ -12,7 +12,7 @@ import {
   listSeries,
 } from "@quorate/samples";
 import { anyone, createRouter, guardOf, HttpListener, route } from "@quorate/http";
-import { deferred, NodeTimers, within } from "@quorate/platform";
+import { NodeTimers, within } from "@quorate/platform";
 import { prometheusMetric } from "@quorate/rules";
 import { listenOn } from "../io/listen.ts";
 import type { SeriesCollector } from "./series-collector.ts";
@@ -37,7 +37,7 @@ export async function receiveRemoteWrite(
   series: SeriesCollector,
 ): Promise<void> {
   const { hostname, port } = new URL(url);
-  const { promise: isFull, resolve: finish } = deferred();
+  const { promise: isFull, resolve: finish } = Promise.withResolvers<void>();
   const anyPath = route({
     methods: "any",
     path: "*",
