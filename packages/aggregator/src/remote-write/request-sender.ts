@@ -26,8 +26,6 @@ export interface RequestSenderDependencies {
   readonly timers: Timers;
   readonly random: Random;
   readonly logger: Logger;
-  /** @deprecated Ignored: a failing tenant no longer blocks the others. */
-  readonly tenants?: () => Iterable<string>;
 }
 
 /** The recent successes and failures of requests to a receiver. */
