@@ -3,15 +3,7 @@ import { pipeline as pipe } from "node:stream/promises";
 import { programReporter, type StoreGuard } from "@quorate/client";
 import { versionText } from "@quorate/program";
 import { collectProcessMetrics, MetricRegistry } from "@quorate/telemetry";
-import {
-  anyone,
-  createApp,
-  guardOf,
-  HttpError,
-  HttpListener,
-  type Route,
-  route,
-} from "@quorate/http";
+import { anyone, HttpError, HttpListener, type Route, route } from "@quorate/http";
 import { layoutWarnings } from "@quorate/operations";
 import { Matcher, RuleStore, type RuleView } from "@quorate/rule-store";
 import type { RuleSet } from "@quorate/rules";
@@ -33,8 +25,8 @@ import {
   listen,
   otherEntrances,
   type ProcessDependencies,
+  processRouter,
   respondWithJson,
-  routeTables,
 } from "./process-parts.ts";
 import { LayoutWatch } from "./remote-write/layout-watch.ts";
 import { newest, policyWarnings } from "./remote-write/policy-warnings.ts";
@@ -152,14 +144,15 @@ export class AggregatorProcess {
       collectMetrics(instruments, { ...sources, status: this.#status, statsd: inputs.statsd }),
     );
     this.registry.onCollect(() => collectCountMetrics(instruments, this.counting.counts));
-    const tables = routeTables(this.#ownRoutes(), options, {
+    const router = processRouter(this.#ownRoutes(), options, {
       client,
+      logger,
+      notFound,
+      inputs: inputs.handler.routes(),
       registry: this.registry,
       problem: () =>
         this.storeGuard.problem ?? (this.#replica.isReady ? undefined : this.#status.state()),
     });
-    const hot = { routes: inputs.handler.routes() };
-    const router = createApp(tables, { guard: guardOf(options), logger, notFound, hot });
     this.routes = router.routes;
     this.#listener = new HttpListener(router, logger, options.listenTls);
   }

@@ -2,7 +2,6 @@ export { PlacementStore } from "@quorate/placement";
 export { encodeLabels, type Input, type SeriesKey } from "@quorate/samples";
 export type { Destination } from "./model/destination.ts";
 export type { Flush } from "./model/flush.ts";
-export { placementApi } from "./placement/http/placement-api.ts";
 export type { Receiver } from "./remote-write/receiver.ts";
 export { RemoteWriter, type SendResult } from "./remote-write/remote-writer.ts";
 export { renderLatest } from "./remote-write/render-latest.ts";

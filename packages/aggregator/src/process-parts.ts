@@ -5,12 +5,15 @@ import type { ConnectionOptions } from "node:tls";
 import { type Client, EtcdError, StoreGuard } from "@quorate/client";
 import {
   anyone,
+  createRouter,
+  guardOf,
   healthRoutes,
   HttpError,
   type HttpListener,
   respondWithText,
   type Route,
   route,
+  type Router,
   type RouteTable,
 } from "@quorate/http";
 import { aggregationRuleRoutes, checkM3Change } from "@quorate/operations";
@@ -64,20 +67,24 @@ export function guardStore(
 }
 
 /**
- * A process's own routes, with those for health, metrics, rules and placements.
+ * Routes a process's own paths, and those for health, metrics, rules and placements.
  *
- * @param problem - Says why the process accepts no samples, if it does not.
+ * @param parts - `problem` says why the process accepts no samples, if it does not.
  */
-export function routeTables(
+export function processRouter(
   own: readonly Route[],
   options: ProgramOptions,
   parts: {
     readonly client: Client;
+    readonly logger: Logger;
+    readonly notFound: string;
+    /** The routes that take samples. */
+    readonly inputs: readonly Route[];
     readonly registry: Pick<MetricRegistry, "collect">;
     problem(): string | undefined;
   },
-): readonly RouteTable[] {
-  const { client, registry, problem } = parts;
+): Router {
+  const { client, logger, notFound, inputs, registry, problem } = parts;
   const serveMetrics = createMetricsHandler(registry);
   const get = (path: string, handle: (response: ServerResponse) => void): Route =>
     route({ methods: ["GET"], path, access: anyone, handle: ({ response }) => handle(response) });
@@ -96,20 +103,22 @@ export function routeTables(
     }),
     ...own,
   ];
-  return [
-    {
-      routes,
-      describe: (error) =>
-        error instanceof EtcdError
-          ? new HttpError(503, `The request to the store failed: ${error.message}`)
-          : undefined,
-      respondWithError: (response, { status, message }) =>
-        respondWithJson(response, status, { error: message }),
-    },
+  const table: RouteTable = {
+    routes,
+    describe: (error) =>
+      error instanceof EtcdError
+        ? new HttpError(503, `The request to the store failed: ${error.message}`)
+        : undefined,
+    respondWithError: (response, { status, message }) =>
+      respondWithJson(response, status, { error: message }),
+  };
+  const onDemand = [
     ruleRoutes(new RuleStore(client), { check: checkM3Change }),
     aggregationRuleRoutes(new RuleStore(client), { settings: options }),
     placementRoutes(new PlacementStore(client, { prefix: options.prefix })),
   ];
+  const guard = guardOf(options);
+  return createRouter([table, { routes: inputs }], { guard, logger, notFound, onDemand });
 }
 
 /**

@@ -1,5 +1,5 @@
 import { programReporter, type StoreGuard } from "@quorate/client";
-import { anyone, createApp, guardOf, HttpListener, type Route, route } from "@quorate/http";
+import { anyone, HttpListener, type Route, route } from "@quorate/http";
 import {
   routerPrefix,
   type RouterStatus,
@@ -19,8 +19,8 @@ import {
   listen,
   otherEntrances,
   type ProcessDependencies,
+  processRouter,
   respondWithJson,
-  routeTables,
 } from "./process-parts.ts";
 import { httpPeers } from "./replication/http-peers.ts";
 import { keepPresent } from "./replication/presence.ts";
@@ -112,16 +112,17 @@ export class RouterProcess {
     ];
     const workersProblem = (): string | undefined =>
       router.isConfirmed ? undefined : (router.setProblems[0] ?? "the workers are starting");
-    const tables = routeTables(own, options, {
+    const app = processRouter(own, options, {
       client,
+      logger,
+      notFound,
+      inputs: inputs.handler.routes(),
       registry: metrics ?? registry,
       // All routers would fail together for a shard set, so only workers report one: their machine
       // has a replica.
       problem: () =>
         this.#storeGuard.problem ?? router.problem ?? (options.fixedPlacement && workersProblem()),
     });
-    const hot = { routes: inputs.handler.routes() };
-    const app = createApp(tables, { guard: guardOf(options), logger, notFound, hot });
     this.routes = app.routes;
     this.#listener = new HttpListener(app, logger, options.listenTls);
   }

@@ -44,9 +44,9 @@ export interface RouteDefinition<Caller> {
   /** `any` leaves the choice to the handler. */
   readonly methods: readonly Method[] | "any";
   /**
-   * The path below the root of its table. `:name` stands for one part that is not empty, which the
-   * handler gets decoded. A final `*` stands for any rest, which the handler finds in `Call.path`.
-   * All else must be equal, in its case and its escapes.
+   * The path below the root of its table. For `createApp`, `:name` stands for one part that is not
+   * empty, which the handler gets decoded. For `createRouter`, a final `*` stands for any rest, which
+   * the handler finds in `Call.path`. All else must be equal, in its case and its escapes.
    */
   readonly path: string;
   readonly access: Access<Caller>;
@@ -144,9 +144,14 @@ function respondWithLine(response: ServerResponse, { status, message }: HttpErro
   respondWithText(response, status, `${message}\n`);
 }
 
-/** The path and the query of a request. Proxies may send a whole URL. */
+/** The target of a request without a scheme and a host. Proxies may send a whole URL. */
+export function originFormOf(url: string): string {
+  return url.startsWith("/") ? url : url.replace(/^https?:\/\/[^/?]*/i, "");
+}
+
+/** The path and the query of a request. */
 export function targetOf({ url = "" }: Pick<IncomingMessage, "url">): Target {
-  const target = url.startsWith("/") ? url : url.replace(/^https?:\/\/[^/?]*/i, "");
+  const target = originFormOf(url);
   const mark = target.indexOf("?");
   if (mark === -1) return { path: target, query: new URLSearchParams() };
   return { path: target.slice(0, mark), query: new URLSearchParams(target.slice(mark)) };

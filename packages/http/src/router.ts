@@ -8,9 +8,8 @@ import {
   setSecurityHeaders,
 } from "./guard.ts";
 import { HttpError } from "./http-error.ts";
-import { compilePath, decodeParameters } from "./paths.ts";
 import { fail, type Route, type RouteTable, routesOf, targetOf } from "./route.ts";
-import { RouteIndex, type TableRoute } from "./route-index.ts";
+import { RouteIndex } from "./route-index.ts";
 import type { Shortcut } from "./shortcut.ts";
 
 /** Options of {@link createRouter}. */
@@ -20,9 +19,15 @@ export interface RouterOptions {
   readonly logger?: Logger | undefined;
   /** The message for a path that no route has. @default "404 page not found" */
   readonly notFound?: string;
+  /**
+   * Further tables, each with a root, for `createApp`. The first request below one of these roots
+   * loads express.
+   * @default none
+   */
+  readonly onDemand?: readonly RouteTable[];
 }
 
-/** A listener for `node:http`, or middleware that calls `next` for paths that no route has. */
+/** A listener for `node:http`. That of `createRouter` calls `next` for paths that no route has. */
 export interface Router {
   (request: IncomingMessage, response: ServerResponse, next?: () => void): void;
   /** All routes, with their whole paths. */
@@ -35,15 +40,10 @@ export interface Router {
 
 type RequestHandler = (...given: Parameters<Router>) => void;
 
-/** What {@link dispatch} serves. */
-interface Routing {
-  readonly tables: readonly RouteTable[];
-  readonly routes: readonly TableRoute[];
-  readonly index: RouteIndex;
-}
+const parameters = Object.freeze({});
 
 /**
- * Serves tables of routes behind the guard.
+ * Serves tables of routes behind the guard, for the paths whose speed matters.
  *
  * - The first route whose method and path fit gets a request. HEAD is served as GET, without a
  *   body.
@@ -53,22 +53,30 @@ interface Routing {
  *   table.
  */
 export function createRouter(tables: readonly RouteTable[], options: RouterOptions): Router {
+  const { guard, logger, notFound = "404 page not found", onDemand = [] } = options;
   const routes = routesOf(tables);
-  const index = new RouteIndex(routes, ({ path }) => compilePath(path));
-  return dispatch({ tables, routes, index }, options);
-}
-
-/** The one dispatch behind `createRouter` and `createApp`. */
-export function dispatch(routing: Routing, options: RouterOptions): Router {
-  const { guard, logger, notFound = "404 page not found" } = options;
-  const { tables, routes, index } = routing;
+  const index = new RouteIndex(routes);
+  let app: Router | undefined;
+  const serveOnDemand = async (request: IncomingMessage, response: ServerResponse) => {
+    const { createApp } = await import("./express.ts");
+    app ??= createApp(onDemand, options);
+    app(request, response);
+  };
   const serveUnmatched: RequestHandler = (request, response, next) => {
     const { path } = targetOf(request);
     const others = index.routesAt(path);
-    if (others.length === 0 && next !== undefined) return next();
-    if (!admitRequest(guard, request, response)) return;
     const isBelow = ({ root }: RouteTable) =>
       root !== undefined && `${path}/`.startsWith(`${root}/`);
+    const api = onDemand.find(isBelow);
+    if (api !== undefined) {
+      serveOnDemand(request, response).catch((error: unknown) => {
+        setSecurityHeaders(response);
+        fail(api, { request, response, path }, error, logger);
+      });
+      return;
+    }
+    if (others.length === 0 && next !== undefined) return next();
+    if (!admitRequest(guard, request, response)) return;
     const table = others[0]?.table ?? tables.find(isBelow) ?? tables[0] ?? {};
     if (others.length > 0) response.setHeader("Allow", allowedMethods(others));
     const error =
@@ -88,17 +96,23 @@ export function dispatch(routing: Routing, options: RouterOptions): Router {
       fail(route.table, { request, response, path }, error, logger);
     };
     try {
-      const parameters = decodeParameters(found.parameters);
       const serving = route.serve({ request, response, path, query, parameters });
       if (serving instanceof Promise) serving.catch(refuse);
     } catch (error) {
       refuse(error);
     }
   };
-  return Object.assign(listener, { routes, shortcut: shortcutOf(routing, guard) });
+  return Object.assign(listener, {
+    routes: [...routes, ...routesOf(onDemand)],
+    shortcut: shortcutOf(routes, index, guard),
+  });
 }
 
-function shortcutOf({ routes, index }: Routing, guard: GuardOptions): Shortcut | undefined {
+function shortcutOf(
+  routes: readonly Route[],
+  index: RouteIndex,
+  guard: GuardOptions,
+): Shortcut | undefined {
   const methods = new Set<string>(routes.flatMap((each) => (each.shortcut ? each.methods : [])));
   if (methods.size === 0) return undefined;
   return (request) => {

@@ -86,9 +86,8 @@ async function serve(handler: RequestListener) {
 
 test("a failure ends only its own request, and JSON bodies are bounded", async () => {
   const logger = new RecordingLogger();
-  const hot = { routes: routes.slice(1) };
-  const options = { guard: guardOf({ listenHost: "127.0.0.1" }), logger, hot };
-  await using server = await serve(createApp([{ routes: routes.slice(0, 1) }], options));
+  const options = { guard: guardOf({ listenHost: "127.0.0.1" }), logger };
+  await using server = await serve(createApp([{ routes }], options));
   for (const [path, body, expected] of [
     ["/throws", "", /^500 Internal Server Error$/],
     ["/closed", "", /^401 Sign in$/],

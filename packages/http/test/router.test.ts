@@ -9,6 +9,7 @@ import {
   HttpListener,
   type Method,
   respondWithText,
+  type Route,
   route,
   type Router,
   type RouteTable,
@@ -40,60 +41,80 @@ async function expect(context: TestContext, router: Router, cases: Record<string
   }
 }
 
-const tables: readonly RouteTable[] = [
-  { routes: [...healthRoutes(() => undefined), echo("GET", "/page/")] },
-  {
+const pages: RouteTable = { routes: [...healthRoutes(() => undefined), echo("GET", "/page/")] };
+
+function api(...routes: readonly Route[]): RouteTable {
+  return {
     root: "/api",
-    routes: [
-      echo("GET", "/users/:name"),
-      echo("GET", "/users/shadowed"),
-      echo("PUT", "/users/:name"),
-      echo("GET", "/users/:name/keys/*"),
-      echo("GET", "/kv/*"),
-      echo("GET", "/kv"),
-      echo("GET", "/a.b/:id"),
-      echo("GET", "/own-head"),
-      route({
-        methods: ["HEAD"],
-        path: "/own-head",
-        access: anyone,
-        handle: ({ response }) => void response.writeHead(204).end(),
-      }),
-    ],
+    routes: [echo("GET", "/a.b"), ...routes],
     respondWithError: (response, { status, message }) =>
       respondWithText(response, status, `api: ${message}`),
-  },
-];
+  };
+}
 
-for (const create of [createRouter, createApp])
-  test(`${create.name} has the one grammar of paths and the one dispatch`, (context) =>
-    expect(context, create(tables, { guard }), {
-      "GET /readyz": "200 ok",
-      "HEAD /readyz": "200",
-      "HEAD /api/own-head": "204",
-      "POST /readyz": "405 GET Method Not Allowed",
+const commonCases = {
+  "GET /readyz": "200 ok",
+  "HEAD /readyz": "200",
+  "POST /readyz": "405 GET Method Not Allowed",
+  "GET /readyz/?verbose": "200 ok",
+  "GET /readyz//": "404 404 page not found",
+  "GET /page": "404 404 page not found",
+  "GET /page/": "200 /page/",
+  "GET /page//": "404 404 page not found",
+  "GET /READYZ": "404 404 page not found",
+  "GET /%72eadyz": "404 404 page not found",
+  "GET /api": "404 api: 404 page not found",
+  "GET /apis": "404 404 page not found",
+  "GET /API/a.b": "404 404 page not found",
+  "GET /api/axb": "404 api: 404 page not found",
+  "PUT /api/a.b/": "405 GET api: Method Not Allowed",
+};
+
+test("createRouter has literal paths and prefixes", (context) => {
+  const head = route({
+    methods: ["HEAD"],
+    path: "/own-head",
+    access: anyone,
+    handle: ({ response }) => void response.writeHead(204).end(),
+  });
+  const table = api(
+    echo("GET", "/kv/*"),
+    echo("GET", "/kv"),
+    echo("GET", "/kv/shadowed"),
+    echo("GET", "/own-head"),
+    head,
+  );
+  assert.throws(() => createRouter([users], { guard }), /:name has a parameter/);
+  return expect(context, createRouter([pages, table], { guard }), {
+    ...commonCases,
+    "HEAD /api/own-head": "204",
+    "GET /api/kv": "200 /kv",
+    "GET /api/kv/": "200 /kv/*",
+    "GET /api/kv/shadowed": "200 /kv/*",
+    "PUT /api/kv/a/b": "405 GET api: Method Not Allowed",
+  });
+});
+
+const users = api(
+  echo("GET", "/users/:name"),
+  echo("GET", "/users/shadowed"),
+  echo("POST", "/users/new"),
+  echo("PUT", "/users/:name"),
+);
+
+for (const [name, router] of Object.entries({
+  createApp: createApp([pages, users], { guard }),
+  "a table on demand": createRouter([pages], { guard, onDemand: [users] }),
+}))
+  test(`${name} responds alike, and has parameters`, (context) => {
+    assert.ok(router.routes.some(({ path }) => path === "/api/users/:name"));
+    return expect(context, router, {
+      ...commonCases,
       "DELETE /api/users/a/": "405 GET, PUT api: Method Not Allowed",
-      "GET /readyz/?verbose": "200 ok",
-      "GET /readyz//": "404 404 page not found",
-      "GET /page": "404 404 page not found",
-      "GET /page//": "404 404 page not found",
-      "GET /READYZ": "404 404 page not found",
-      "GET /%72eadyz": "404 404 page not found",
+      "DELETE /api/users/new": "405 GET, POST, PUT api: Method Not Allowed",
       "GET /api/users/": "404 api: 404 page not found",
-      "GET /api/axb/1": "404 api: 404 page not found",
       "GET /api/users/shadowed": "200 /users/:name shadowed",
       "PUT /api/users/a%2Fb%2541/": "200 /users/:name a/b%41",
       "GET /api/users/%zz": "400 api: The path is not URL-encoded",
-      "GET /api/users/a/keys/b/c": "200 /users/:name/keys/* a",
-      "GET /api/kv": "200 /kv",
-      "GET /api/kv/": "200 /kv/*",
-    }));
-
-test("createApp also accepts the further path syntax of express", (context) =>
-  expect(context, createApp([{ routes: [echo("GET", "/a{/:b}.:type")] }], { guard }), {
-    "GET /a.json": "200 /a{/:b}.:type json",
-    "GET /a/%2541.json/": "200 /a{/:b}.:type %41 json",
-    "GET /a/%zz.json": "400 The path is not URL-encoded",
-    "PUT /a.json": "405 GET Method Not Allowed",
-    "GET /a": "404 404 page not found",
-  }));
+    });
+  });

@@ -10,7 +10,8 @@ export {
 } from "./errors.ts";
 export { authorize, type SimpleAuth } from "./http/authorize.ts";
 export { maxYamlBytes, readDocument } from "./http/read-document.ts";
-export { type RequestHandler, ruleApi, type RuleApiOptions, ruleRoutes } from "./http/rule-api.ts";
+export { ruleApi, type RuleApiOptions } from "./http/rule-api.ts";
+export { ruleRoutes } from "./http/rule-routes.ts";
 export { inSlice } from "./in-slice.ts";
 export { isRulesKey, m3Keys } from "./keys.ts";
 export {

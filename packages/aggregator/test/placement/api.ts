@@ -1,9 +1,11 @@
 import { IncomingMessage, ServerResponse } from "node:http";
 import { Socket } from "node:net";
 
-import { placementApi, PlacementStore } from "@quorate/aggregator";
+import { createApp } from "@quorate/http";
+import { PlacementStore } from "@quorate/placement";
 
 import { SimulatedStore } from "../../../rule-store/test/simulated-store.ts";
+import { placementRoutes } from "../../src/placement/http/placement-api.ts";
 
 interface Answer {
   readonly status: number;
@@ -23,7 +25,8 @@ interface Answer {
  */
 export function start(maxBodyBytes = 100_000) {
   const world = new SimulatedStore();
-  const handle = placementApi(new PlacementStore(world.connect()), { maxBodyBytes });
+  const table = placementRoutes(new PlacementStore(world.connect()), { maxBodyBytes });
+  const handle = createApp([table], { guard: { allowedHosts: ["*"], corsOrigins: [] } });
   return async (
     line: string,
     body?: unknown,

@@ -5,7 +5,7 @@ import { builtFile, codeOf, messageOf, noopLogger } from "@quorate/platform";
 import { type Client, EtcdError, ServerError, TransportError } from "@quorate/client";
 import {
   anyone,
-  createRouter,
+  createApp,
   type GuardOptions,
   HttpError,
   readJson,
@@ -108,7 +108,7 @@ export async function createConsole(options: ConsoleOptions): Promise<WebConsole
       options.logError(`${message}: ${JSON.stringify(fields)}`),
   };
   return {
-    router: createRouter([api, { root: "/console", routes: site }, { routes: [home] }], {
+    router: createApp([api, { root: "/console", routes: site }, { routes: [home] }], {
       guard,
       logger,
     }),

@@ -1,6 +1,7 @@
-import { createRouter, type GuardOptions, guardOf, type Router, targetOf } from "@quorate/http";
+import type { RequestListener } from "node:http";
+import { createApp, type GuardOptions, guardOf, type Router, targetOf } from "@quorate/http";
 import { aggregationRuleRoutes, checkM3Change } from "@quorate/operations";
-import { type RequestHandler, ruleApi, type RuleStore } from "@quorate/rule-store";
+import { ruleApi, type RuleStore } from "@quorate/rule-store";
 import type { Context } from "../program/context.ts";
 import { type ListenFlags, serveRoutes } from "../program/serve-routes.ts";
 import { openRules } from "./rule-access.ts";
@@ -28,9 +29,9 @@ export function ruleRouter(store: RuleStore, guard: GuardOptions, userHeader?: s
       : { auth: { userIdHeader: userHeader, originatorIdHeader: userHeader } };
   const table = aggregationRuleRoutes(store, auth);
   const notFound = `There is nothing here; ${table.root}/openapi.json lists the paths`;
-  const own = createRouter([table], { guard, logger: store.client.runtime.logger, notFound });
+  const own = createApp([table], { guard, logger: store.client.runtime.logger, notFound });
   const m3 = ruleApi(store, { ...auth, guard, check: checkM3Change });
-  const listener: RequestHandler = (request, response) =>
+  const listener: RequestListener = (request, response) =>
     (targetOf(request).path.startsWith(`${table.root}`) ? own : m3)(request, response);
   return Object.assign(listener, { routes: [...own.routes, ...m3.routes] });
 }

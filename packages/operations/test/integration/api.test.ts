@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { connect, prefixEnd } from "@quorate/client";
-import { createRouter, HttpListener } from "@quorate/http";
+import { createApp, HttpListener } from "@quorate/http";
 import { automaticAuthor } from "@quorate/placement";
 import { RuleStore } from "@quorate/rule-store";
 import { z } from "zod";
@@ -28,7 +28,7 @@ async function startApi(flags: readonly string[] = []) {
   const client = connect({ endpoints: cluster.endpoints });
   const settings = { passesOriginals: true, latenessMillis: 20_000 };
   const table = aggregationRuleRoutes(new RuleStore(client), { settings });
-  const router = createRouter([table], { guard: { allowedHosts: ["*"], corsOrigins: [] } });
+  const router = createApp([table], { guard: { allowedHosts: ["*"], corsOrigins: [] } });
   const listener = new HttpListener(router);
   const base = `http://127.0.0.1:${(await listener.listen("127.0.0.1", 0)).port}${root}`;
   const text = await (await fetch(`${base}/openapi.json`)).text();

@@ -1,14 +1,11 @@
 import { EtcdError } from "@quorate/client";
 import {
   type Call,
-  createApp,
-  type GuardOptions,
   HttpError,
   type Method,
   readJson,
   respondWithJson,
   route,
-  type Router,
   type RouteTable,
   type Schema,
   storeUser,
@@ -34,8 +31,8 @@ import {
 import { toM3Placement } from "./m3-form.ts";
 import { bodies } from "./m3-bodies.ts";
 
-/** Options of {@link placementApi}. */
-export interface PlacementApiOptions {
+/** Options of {@link placementRoutes}. */
+interface PlacementApiOptions {
   /** The HTTP path of the placement. @default "/api/v1/services/m3aggregator/placement" */
   readonly root?: string;
   /**
@@ -45,8 +42,6 @@ export interface PlacementApiOptions {
   readonly environment?: string;
   /** Largest body that is accepted. @default 8388608 */
   readonly maxBodyBytes?: number;
-  /** Which hosts and origins are accepted. @default all hosts, and no pages of other origins */
-  readonly guard?: GuardOptions;
 }
 
 /** A parsed request to the placement API. */
@@ -82,37 +77,10 @@ const routes: readonly (readonly [Method, string, Handler])[] = [
  * A change never has to wait until all shards are available, so `force` has no effect. Two things
  * that M3 silently allows are rejected: instances that fit into no shard set, and invalid
  * placements.
- *
- * @returns A handler for `node:http` or Express. In Express, do not parse bodies before it.
- * @example
- * ```ts
- * import { once } from "node:events";
- * import { createServer } from "node:http";
- * import { placementApi, PlacementStore } from "@quorate/aggregator";
- * import { connect } from "@quorate/client";
- *
- * await using client = connect({ endpoints: "127.0.0.1:2379" });
- * const server = createServer(placementApi(new PlacementStore(client)));
- * server.listen(0, "127.0.0.1");
- * await once(server, "listening");
- * console.log(server.address());
- * server.close();
- * ```
  */
-export function placementApi(store: PlacementStore, options: PlacementApiOptions = {}): Router {
-  const { guard = { allowedHosts: ["*"], corsOrigins: [] } } = options;
-  const table = placementRoutes(store, options);
-  return createApp([table], {
-    guard,
-    logger: store.client.runtime.logger,
-    notFound: `There is nothing here; the placement is at ${table.root}`,
-  });
-}
-
-/** The routes of {@link placementApi}, for a program that has a router of its own. */
 export function placementRoutes(
   store: PlacementStore,
-  options: Omit<PlacementApiOptions, "guard"> = {},
+  options: PlacementApiOptions = {},
 ): RouteTable {
   const { root = "/api/v1/services/m3aggregator/placement" } = options;
   const access = storeUser(store.client, (client) =>
