@@ -25,9 +25,6 @@ import {
 } from "./health-checks.ts";
 import type { MemberHealth, MemberVersions } from "./member-health.ts";
 
-/** @deprecated Use `GuardOptions` of `@quorate/http`. */
-export type AccessOptions = GuardOptions;
-
 /** Settings of a gateway. */
 export interface GatewayOptions extends GuardOptions {
   /** Time limit of a health check. etcd: 5 s + two election timeouts. @default 7000 */
@@ -35,7 +32,7 @@ export interface GatewayOptions extends GuardOptions {
 }
 
 /** The defaults of {@link GatewayOptions}. */
-export const defaultGatewayOptions: GatewayOptions = {
+const defaultGatewayOptions: GatewayOptions = {
   allowedHosts: ["*"],
   corsOrigins: [],
   healthTimeoutMillis: 7_000,

@@ -20,8 +20,6 @@ export interface GrpcServerOptions {
    * allows all. @default 5000
    */
   readonly minPingIntervalMillis: number;
-  /** @deprecated Use {@link GrpcServerOptions.minPingIntervalMillis}. */
-  readonly pingIntervalMinMillis?: number;
   /**
    * How long a connection may be silent before the server pings its client; 0 disables it. @default
    * 7200000
@@ -53,7 +51,7 @@ export interface GrpcServerOptions {
 }
 
 /** The defaults of {@link GrpcServerOptions}. Options that etcd has too have etcd's defaults. */
-export const defaultGrpcServerOptions: Required<GrpcServerOptions> = {
+const defaultGrpcServerOptions: GrpcServerOptions = {
   maxRequestBytes: 1_572_864 + 524_288,
   maxConcurrentStreams: 2 ** 32 - 1,
   minPingIntervalMillis: 5_000,
@@ -63,7 +61,6 @@ export const defaultGrpcServerOptions: Required<GrpcServerOptions> = {
   answerTimeoutMillis: 10_000,
   writeBufferBytes: 262_144,
   maxHeaderBytes: 16_384,
-  pingIntervalMinMillis: 5_000,
 };
 
 /** What an RPC server needs from its owner. */
@@ -84,19 +81,11 @@ export interface GrpcServerDependencies {
  * @throws {@link InvalidOptionsError} listing each option that is out of range.
  */
 export function resolveOptions(options: Partial<GrpcServerOptions>): GrpcServerOptions {
-  const { minPingIntervalMillis, pingIntervalMinMillis } = options;
-  const resolved = {
-    ...defaultGrpcServerOptions,
-    ...options,
-    minPingIntervalMillis:
-      minPingIntervalMillis ??
-      pingIntervalMinMillis ??
-      defaultGrpcServerOptions.minPingIntervalMillis,
-  };
+  const resolved = { ...defaultGrpcServerOptions, ...options };
   const problems: string[] = [];
   const expect = (name: keyof GrpcServerOptions, least: number, most: number): void => {
     const value = resolved[name];
-    if (value === undefined || !Number.isSafeInteger(value) || value < least || value > most) {
+    if (!Number.isSafeInteger(value) || value < least || value > most) {
       problems.push(`${name} is ${value}, expected an integer in [${least}, ${most}]`);
     }
   };

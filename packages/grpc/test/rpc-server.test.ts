@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 import { GrpcJsServer, Http2RpcServer, InvalidOptionsError } from "@quorate/grpc";
 import { describeRpcServer } from "../../../test/support/rpc/index.ts";
-import { resolveOptions } from "../src/server-options.ts";
 
 describeRpcServer("Http2RpcServer", (options, dependencies) => {
   return new Http2RpcServer(options, dependencies);
@@ -20,8 +19,4 @@ it("RPC servers check all their options at once", () => {
       (error: unknown) => error instanceof InvalidOptionsError && error.problems.length === 2,
     );
   }
-});
-
-it("the option minPingIntervalMillis still works under its former name", () => {
-  assert.equal(resolveOptions({ pingIntervalMinMillis: 7 }).minPingIntervalMillis, 7);
 });

@@ -19,10 +19,6 @@ export const FrameKind = {
   acknowledgedState: 16,
   joinRequest: 17,
   joinResponse: 18,
-  /** @deprecated Use `clusterRequest`. */
-  clusterQuestion: 14,
-  /** @deprecated Use `acknowledgedState`. */
-  promises: 16,
 } as const;
 
 /** One of the numbers of {@link FrameKind}. */

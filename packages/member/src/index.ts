@@ -25,7 +25,6 @@ export {
 } from "./joining/rebuild.ts";
 export { LeaseRenewal, type RenewalOwner } from "./leases/lease-renewal.ts";
 export { appendRestoreEntry } from "./log/log-start.ts";
-export type { MemberDependencies, MemberObserver } from "./member-dependencies.ts";
 export type { MemberMeter, SnapshotMeter } from "./member-meter.ts";
 export {
   type CorruptionCheckTiming,
@@ -35,7 +34,7 @@ export {
 } from "./member-timing.ts";
 export { Member } from "./member.ts";
 export { forceNewCluster } from "./membership/force-new-cluster.ts";
-export type { MemberChangeEnd, WantedMemberChange } from "./membership/membership.ts";
+export type { WantedMemberChange } from "./membership/membership.ts";
 export { type NodeStorageOptions, openNodeStorage } from "./node-storage.ts";
 export type {
   ClusterDescription,
@@ -83,7 +82,6 @@ export {
   openStorage,
   recoverySocketName,
   restoringName,
-  type StorageDependencies,
   StorageError,
   type StorageOptions,
 } from "./storage.ts";

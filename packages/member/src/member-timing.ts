@@ -7,8 +7,6 @@ export interface MemberTiming {
   readonly isPreVote: boolean;
   /** Whether the first election starts without waiting for a whole timeout. */
   readonly isElectionExpedited?: boolean;
-  /** @deprecated Use `isElectionExpedited`. */
-  readonly isElectionHastened?: boolean;
   /** A request without an outcome fails after this: 5 s and two election timeouts, as etcd's. */
   readonly requestTimeoutMillis: number;
   /** Applied entries after which the log is compacted. */

@@ -351,8 +351,7 @@ export class Member {
     this.#directory.update();
     const { voters } = this.status().configuration;
     // A new cluster need not wait a whole election timeout for its first leader.
-    const { isElectionHastened, isElectionExpedited = isElectionHastened } = this.#context.timing;
-    if (isElectionExpedited === true) this.#context.raft.expediteElection();
+    if (this.#context.timing.isElectionExpedited === true) this.#context.raft.expediteElection();
     if (voters.length === 1 && voters[0] === this.memberId) this.#context.raft.campaign();
     this.#ticker.start();
     this.#flush();
@@ -417,11 +416,6 @@ export class Member {
     if (this.state.appliedIndex < this.#shownIndexMax) this.read(read);
     else read.settle(undefined);
   }
-
-  /** @deprecated Use {@link Member.readSerializable}. */
-  readonly readOwn = (read: QueuedRead): void => this.readSerializable(read);
-  /** @deprecated Use {@link Member.detachFromBuffer}. */
-  readonly ownBytes = (bytes: Uint8Array): Uint8Array => this.detachFromBuffer(bytes);
 
   /** Changes who belongs to the cluster; `settle` is called once, when it is applied here. */
   changeMembers(change: WantedMemberChange, settle: (end: MemberChangeEnd) => void): void {

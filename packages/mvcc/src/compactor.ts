@@ -66,11 +66,6 @@ export class Compactor {
     return this.#removedTotal;
   }
 
-  /** Whether a removal waits for the end of a {@link Compactor.hold}. */
-  get isHeldUp(): boolean {
-    return this.#isHeldUp;
-  }
-
   /** Whether the removal that is under way was held up before, or is now. */
   get hasWaited(): boolean {
     return this.#hasWaited;

@@ -84,9 +84,6 @@ export interface RangeCursor {
   next(maxKeys: number, maxBytes?: number): readonly Uint8Array[];
 }
 
-/** @deprecated Every {@link RangeCursor} can do this now. */
-export type RangeJob = RangeCursor;
-
 /** Revisions and version of one live key, from the index: no value is read. */
 export interface KeyVersion {
   readonly createRevision: number;

@@ -8,7 +8,7 @@ import { RevisionExhaustedError } from "./errors.ts";
 export type Revision = number & { readonly __brand: "mvcc.Revision" };
 
 /** The greatest revision that a store can reach. */
-export const maxRevision: number = Number.MAX_SAFE_INTEGER;
+const maxRevision: number = Number.MAX_SAFE_INTEGER;
 
 /**
  * Brands a number as a revision.

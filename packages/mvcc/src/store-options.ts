@@ -23,18 +23,10 @@ export interface StoreOptions {
    * @default true
    */
   readonly isHashingCompactions: boolean;
-  /** @deprecated Use `maxWatchBatchRevisions`. */
-  readonly watchBatchRevisionsMax?: number;
-  /** @deprecated Use `maxWatchBatchBytes`. */
-  readonly watchBatchBytesMax?: number;
-  /** @deprecated Use `maxCatchUpWatchers`. */
-  readonly watchSliceWatchersMax?: number;
-  /** @deprecated Use `maxLiveWatchers`. */
-  readonly watchFanOutWatchersMax?: number;
 }
 
 /** Defaults of {@link StoreOptions}. */
-export const defaultStoreOptions: Required<StoreOptions> = {
+export const defaultStoreOptions: StoreOptions = {
   compactionBatchLimit: 1000,
   compactionPauseMillis: 10,
   maxWatchBatchRevisions: 1000,
@@ -42,27 +34,4 @@ export const defaultStoreOptions: Required<StoreOptions> = {
   maxCatchUpWatchers: 512,
   maxLiveWatchers: 1000,
   isHashingCompactions: true,
-  watchBatchRevisionsMax: 1000,
-  watchBatchBytesMax: 1024 * 1024,
-  watchSliceWatchersMax: 512,
-  watchFanOutWatchersMax: 1000,
 };
-
-/** Fills in defaults, and takes bounds under their old names too. */
-export function completeStoreOptions(options: Partial<StoreOptions>): StoreOptions {
-  const defaults = defaultStoreOptions;
-  return {
-    ...defaults,
-    ...options,
-    maxWatchBatchRevisions:
-      options.maxWatchBatchRevisions ??
-      options.watchBatchRevisionsMax ??
-      defaults.maxWatchBatchRevisions,
-    maxWatchBatchBytes:
-      options.maxWatchBatchBytes ?? options.watchBatchBytesMax ?? defaults.maxWatchBatchBytes,
-    maxCatchUpWatchers:
-      options.maxCatchUpWatchers ?? options.watchSliceWatchersMax ?? defaults.maxCatchUpWatchers,
-    maxLiveWatchers:
-      options.maxLiveWatchers ?? options.watchFanOutWatchersMax ?? defaults.maxLiveWatchers,
-  };
-}

@@ -25,7 +25,7 @@ import { readRange } from "./read-range.ts";
 import { rebuild, writeRevision, type RebuiltState } from "./rebuild.ts";
 import { toRevision, type Revision } from "./revision.ts";
 import { SortedCursor } from "./sorted-cursor.ts";
-import { completeStoreOptions, type StoreOptions } from "./store-options.ts";
+import { defaultStoreOptions, type StoreOptions } from "./store-options.ts";
 import type { StoreInstruments, StoreStats } from "./store-stats.ts";
 import { StoreTxn, type OperationCounters, type TxnHost } from "./store-txn.ts";
 import type { LogSource } from "./watch/event-reader.ts";
@@ -160,7 +160,7 @@ export class MvccStore implements TxnHost, RangeSource, LogSource, HashSource {
     dependencies: StoreDependencies,
   ): Promise<MvccStore> {
     const state = await rebuild(dependencies.backend, dependencies.timers);
-    return new MvccStore(completeStoreOptions(options), dependencies, state);
+    return new MvccStore({ ...defaultStoreOptions, ...options }, dependencies, state);
   }
 
   /** 1 when never written. */
@@ -273,11 +273,6 @@ export class MvccStore implements TxnHost, RangeSource, LogSource, HashSource {
     );
   }
 
-  /** @deprecated Use {@link MvccStore.openRange}, which reads every order. */
-  startRange(query: RangeQuery): RangeCursor {
-    return this.openRange(query);
-  }
-
   /**
    * Begins a write transaction, one at a time. Do not use the returned object after its `end`.
    *
@@ -323,26 +318,6 @@ export class MvccStore implements TxnHost, RangeSource, LogSource, HashSource {
       void sleep(this.timers, maxRemovalWaitMillis, snapshot.signal).then(this.#compactor.hold());
     }
     return snapshot;
-  }
-
-  /**
-   * Runs `read` while no stored version is removed, so that it can scan bucket `key` over many
-   * turns. Compactions take effect for clients as usual; only their removal waits.
-   *
-   * @param read - Its argument returns false once the content was replaced or the store has closed.
-   *   Nothing may be read then.
-   * @deprecated Use {@link MvccStore.openSnapshot}.
-   */
-  async holdVersions<Result>(read: (isHeld: () => boolean) => Promise<Result>): Promise<Result> {
-    const epoch = this.#epoch;
-    // Readers that overlap must not put off a removal for ever.
-    if (this.#compactor.isHeldUp) await this.#compactor.finished();
-    const release = this.#compactor.hold();
-    try {
-      return await read(() => this.#epoch === epoch);
-    } finally {
-      release();
-    }
   }
 
   /**

@@ -5,10 +5,8 @@ import { crc32c } from "@quorate/encoding";
 import { NodeClock, NodeFileSystem, NodeTimers } from "@quorate/platform";
 import { RecordingCounter, RecordingHistogram } from "../../../test/support/platform/index.ts";
 import { MemoryBackend, metaKeys, MvccStore, toRevision, type HashKvResult } from "@quorate/mvcc";
-import { completeBackendOptions } from "../src/backend/backend-options.ts";
 import { encodeKeyValue } from "../src/key-value.ts";
 import { revisionKey } from "../src/revision-key.ts";
-import { completeStoreOptions } from "../src/store-options.ts";
 import {
   bytes,
   describe,
@@ -20,23 +18,6 @@ import {
   settle,
   temporaryDirectory,
 } from "./support.ts";
-
-test("options still work under their former names", () => {
-  const store = completeStoreOptions({
-    ...{ watchBatchRevisionsMax: 1, watchBatchBytesMax: 2 },
-    ...{ watchSliceWatchersMax: 3, watchFanOutWatchersMax: 4 },
-  });
-  const { maxWatchBatchRevisions, maxWatchBatchBytes, maxCatchUpWatchers, maxLiveWatchers } = store;
-  assert.deepEqual(
-    [maxWatchBatchRevisions, maxWatchBatchBytes, maxCatchUpWatchers, maxLiveWatchers],
-    [1, 2, 3, 4],
-  );
-  const backend = completeBackendOptions({
-    ...{ commitRowsMax: 1, commitBytesMax: 2, feedRowsMax: 3, cacheBytesMax: 4 },
-  });
-  const { maxCommitRows, maxCommitBytes, maxFeedRows, maxCacheBytes } = backend;
-  assert.deepEqual([maxCommitRows, maxCommitBytes, maxFeedRows, maxCacheBytes], [1, 2, 3, 4]);
-});
 
 test("P7 a store at 2^53 - 1 refuses to write with a typed error and still reads", async () => {
   const backend = new MemoryBackend();
@@ -390,21 +371,6 @@ test("peek sees the value of an installed snapshot, not the one read before", as
   await leader.backend.snapshotTo(path);
   await follower.restoreFrom(path);
   assert.deepEqual([...(follower.peek("a") ?? [])], [...(leader.get("a") ?? [0])]);
-});
-
-test("N1 holdVersions puts off removal, but readers that overlap do not starve it", async () => {
-  const { store, scheduler } = await openSimStore();
-  for (const value of ["1", "2", "3"]) put(store, "a", value);
-  const removed = (): number => store.stats().compactionKeysTotal;
-  let second: Promise<number> | undefined;
-  await store.holdVersions(async () => {
-    void store.scheduleCompaction(4);
-    await scheduler.advanceAndDrain(1_000);
-    assert.deepEqual([store.compactRevision, removed()], [4, 0]);
-    second = store.holdVersions(() => Promise.resolve(removed()));
-  });
-  await scheduler.advanceAndDrain(1_000);
-  assert.equal(await second, 2);
 });
 
 test("a removal waits for an open snapshot, but not for ever and not for the next", async () => {

@@ -1,4 +1,3 @@
-export { AssertionError as RaftAssertionError } from "@quorate/encoding";
 export {
   decodeConfigurationEntry,
   decodeEntry,

@@ -103,10 +103,6 @@ export interface RaftOptions {
    * @default 0
    */
   readonly recoveryTicks?: number;
-  /** @deprecated Use `deferCommits`. */
-  readonly holdCommits?: boolean;
-  /** @deprecated Use `recoveryTicks`. */
-  readonly probationTicks?: number;
 }
 
 /** {@link RaftOptions} with every default filled in. */
@@ -127,8 +123,6 @@ export const defaultRaftOptions: Omit<ResolvedRaftOptions, "id" | "random"> = {
   maxCommittedBytes: 8 * 1024 * 1024,
   maxPendingReads: 65_536,
   readTimeoutTicks: 10,
-  holdCommits: false,
-  probationTicks: 0,
 };
 
 /**
@@ -137,16 +131,10 @@ export const defaultRaftOptions: Omit<ResolvedRaftOptions, "id" | "random"> = {
  * @throws {@link RaftOptionsError} with all problems at once.
  */
 export function resolveRaftOptions(options: RaftOptions): ResolvedRaftOptions {
-  const deferCommits = options.deferCommits ?? options.holdCommits ?? false;
-  const recoveryTicks = options.recoveryTicks ?? options.probationTicks ?? 0;
   const resolved = {
     ...defaultRaftOptions,
     readTimeoutTicks: options.electionTimeoutTicks ?? defaultRaftOptions.readTimeoutTicks,
     ...options,
-    deferCommits,
-    holdCommits: deferCommits,
-    recoveryTicks,
-    probationTicks: recoveryTicks,
   };
   const problems: string[] = [];
   const inRange = (name: BoundedOption, first: number, last: number): void => {

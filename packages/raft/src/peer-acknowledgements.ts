@@ -43,9 +43,6 @@ export interface AcknowledgedState {
   readonly witness: Standing;
 }
 
-/** @deprecated Use {@link AcknowledgedState}. */
-export type Promises = AcknowledgedState;
-
 /** {@link AcknowledgedState} as it grows. */
 interface Remembered {
   term: Term;

@@ -92,16 +92,6 @@ export class RaftNode {
   #persistedHardState: HardState;
   readonly #pending: PendingReady[] = [];
 
-  /** @deprecated Use {@link RaftNode.expediteElection}. */
-  readonly hasten = (): void => this.expediteElection();
-  /** @deprecated Use {@link RaftNode.flushCommit}. */
-  readonly tellCommit = (): void => this.flushCommit();
-  /** @deprecated Use {@link RaftNode.acknowledgedStateOf}. */
-  readonly promisesOf = (member: MemberId): AcknowledgedState => this.acknowledgedStateOf(member);
-  /** @deprecated Use {@link RaftNode.handleAcknowledgedState}. */
-  readonly handlePromises: RaftNode["handleAcknowledgedState"] = (...given) =>
-    this.handleAcknowledgedState(...given);
-
   /**
    * @throws {@link RaftOptionsError} with all problems of the options.
    * @throws {@link RaftStateError} when the state contradicts itself.
@@ -343,11 +333,6 @@ export class RaftNode {
     this.#recovery?.recordReport(witness, state.witness, canLead);
     this.#continueRecovery();
     return undefined;
-  }
-
-  /** @deprecated Use {@link RaftNode.deferredCommit}. */
-  get heldCommit(): number {
-    return this.deferredCommit;
   }
 
   /** `ready()` has something to hand out. */

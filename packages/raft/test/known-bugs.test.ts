@@ -1,9 +1,9 @@
 /** Bugs of other implementations, each with the sequence of events that reveals it. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { AssertionError } from "@quorate/encoding";
 import {
   emptyConfiguration,
-  RaftAssertionError,
   RaftForgottenError,
   RaftNode,
   RaftStateError,
@@ -262,7 +262,7 @@ test("a vote request waits for the disk, because a crash could shorten the log i
 test("ZooKeeper-4925: a gap in the log stops the member, while running and at the start", () => {
   const window = new EntryWindow(toLogIndex(0), toTerm(0));
   window.append([entry(1, 1)]);
-  assert.throws(() => window.append([entry(3, 1)]), RaftAssertionError);
+  assert.throws(() => window.append([entry(3, 1)]), AssertionError);
   const state = {
     hardState: { term: toTerm(1), votedFor: undefined, commit: toLogIndex(0) },
     compacted: {
@@ -452,7 +452,7 @@ test("yugabyte#23453: a conflict at or below the commit index stops the member",
   });
   for (const message of [append(1, 1, [entry(2, 6)]), append(2, 4, []), append(3, 6, [])]) {
     const cluster = followerWith([1, 1, 1, 2], 3);
-    assert.throws(() => cluster.node(1).step(message), RaftAssertionError);
+    assert.throws(() => cluster.node(1).step(message), AssertionError);
   }
   const cluster = followerWith([1, 1, 1, 2], 3);
   cluster.node(1).step(append(3, 1, [entry(4, 6)]));

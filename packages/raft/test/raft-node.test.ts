@@ -26,13 +26,6 @@ test("resolveRaftOptions fills in defaults", () => {
   assert.deepEqual(resolved, { ...defaultRaftOptions, id, random, ...ticks });
 });
 
-test("options still work under their former names", () => {
-  const { deferCommits, recoveryTicks } = resolveRaftOptions({
-    ...{ id, random, holdCommits: true, probationTicks: 7 },
-  });
-  assert.deepEqual([deferCommits, recoveryTicks], [true, 7]);
-});
-
 test("resolveRaftOptions names all problems at once", () => {
   const bad: RaftOptions = {
     id: 0n as MemberId,

@@ -163,7 +163,7 @@ async function createRpcServer(
     {
       maxRequestBytes: maxRequestBytesOf(options),
       maxConcurrentStreams: member.concurrentStreamsMax,
-      pingIntervalMinMillis: member.keepaliveMinMillis,
+      minPingIntervalMillis: member.keepaliveMinMillis,
       keepaliveTimeMillis: member.keepaliveIntervalMillis,
       keepaliveTimeoutMillis: member.keepaliveTimeoutMillis,
     },

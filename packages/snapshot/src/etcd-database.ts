@@ -12,7 +12,7 @@ import { Writer, int64ExactSize, int64Size } from "@quorate/api";
 import { assert } from "@quorate/encoding";
 import type { Member } from "@quorate/member";
 import { keyFromBytes, metaKeys, type OpenSnapshot, type SnapshotRow } from "@quorate/mvcc";
-import { type FileHandle, nextTurn, sleep, type Timers } from "@quorate/platform";
+import { nextTurn, sleep, type Timers } from "@quorate/platform";
 import { decodeLeaseRow, type OpenStateSnapshot } from "@quorate/state-machine";
 import { BoltWriter, rowOf } from "./bolt-writer.ts";
 
@@ -78,24 +78,6 @@ export async function streamEtcdSnapshot(
     if (chunk.remainingBytes > 0) return;
     signal.throwIfAborted();
     await send({ ...chunk, bytes: hash.digest() }, signal);
-  });
-}
-
-/**
- * Writes the database to a file, without a checksum.
- *
- * @returns The size of the file.
- * @throws as {@link streamEtcdSnapshot}.
- */
-export function writeEtcdDatabase(
-  source: SnapshotSource,
-  file: FileHandle,
-  options: SnapshotWriteOptions,
-): Promise<number> {
-  let position = 0;
-  return streamDatabase(source, options, async ({ bytes }) => {
-    await writeAt(file, bytes, position);
-    position += bytes.length;
   });
 }
 

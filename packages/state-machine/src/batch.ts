@@ -38,8 +38,6 @@ export interface BatchRequest extends RequestId, ProposedRequest {}
 
 /** Most bytes that a request adds to a batch, its own not counted. */
 export const maxRequestOverheadBytes: number = 1 + 8 + 8 + 8;
-/** @deprecated Use {@link maxRequestOverheadBytes}. */
-export const requestOverheadMaxBytes: number = maxRequestOverheadBytes;
 
 /**
  * First sequence number of a process: uniform in `[0, 2^52)`.

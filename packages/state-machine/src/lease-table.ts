@@ -28,8 +28,6 @@ export interface LeaseRecord {
 
 /** Longest TTL that can be granted, in seconds. */
 export const maxLeaseTtlSeconds = 9_000_000_000;
-/** @deprecated Use {@link maxLeaseTtlSeconds}. */
-export const leaseTtlMaxSeconds: number = maxLeaseTtlSeconds;
 
 /** The leases and their keys; each change is staged in bucket `lease` at once. */
 export class LeaseTable {

@@ -18,12 +18,10 @@ import type { PutCommand } from "./put-command.ts";
 import { checkTxnOverlaps } from "./txn-overlap.ts";
 
 /** Operations of a transaction when nothing else is set. */
-export const defaultMaxTxnOps = 128;
+const defaultMaxTxnOps = 128;
 
 /** Levels of nested transactions; deeper ones are refused as having too many operations. */
 export const maxTxnDepth = 32;
-/** @deprecated Use {@link maxTxnDepth}. */
-export const txnDepthMax: number = maxTxnDepth;
 
 const maxSortOrder = Math.max(...Object.values(RangeRequestSortOrder));
 const maxSortTarget = Math.max(...Object.values(RangeRequestSortTarget));

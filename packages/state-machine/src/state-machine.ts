@@ -302,11 +302,6 @@ export class StateMachine {
     return this.#store.openRange(toRangeQuery(request));
   }
 
-  /** @deprecated Use {@link StateMachine.openRange}, which reads every order. */
-  startRange(request: RangeRequest): RangeCursor {
-    return this.openRange(request);
-  }
-
   /**
    * Runs a transaction that only reads.
    *

@@ -12,7 +12,6 @@ export {
   WalVersionError,
 } from "./errors.ts";
 export { logWalEvents, type WalEvent } from "./events.ts";
-export { inspectSegment } from "./inspect.ts";
 export type { WalDependencies, WalInstruments } from "./options.ts";
 export {
   decodeAppend,

@@ -21,7 +21,7 @@ export interface WalOptions {
   readonly segmentBytes: number;
 }
 
-export const defaultWalOptions: WalOptions = { segmentBytes: 64 * 1024 * 1024 };
+const defaultWalOptions: WalOptions = { segmentBytes: 64 * 1024 * 1024 };
 
 /** What a log needs from outside. */
 export interface WalDependencies {

@@ -12,7 +12,7 @@ export interface SnapshotFile {
 }
 
 /** Size of the SHA-256 at the end of each snapshot file. */
-export const snapshotChecksumBytes = 32;
+const snapshotChecksumBytes = 32;
 
 /** Name of a snapshot: `<term>-<index>.snap.db`, with hexadecimal numbers. */
 export function snapshotName(term: Term, index: LogIndex): string {

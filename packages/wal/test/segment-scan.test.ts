@@ -3,7 +3,6 @@ import { describe as suite, test } from "node:test";
 import { fc } from "../../../test/support/property.ts";
 import { toLogIndex } from "@quorate/raft";
 import { SimFileSystem } from "../../../test/support/sim/index.ts";
-import { inspectSegment } from "../src/index.ts";
 import { encodeSegmentHead } from "../src/payloads.ts";
 import {
   paddingBytes,
@@ -22,6 +21,7 @@ import {
   openOrCreate,
   segmentPaths,
 } from "./harness.ts";
+import { inspectSegment } from "./inspect-segment.ts";
 
 const salt = 0x12345678;
 

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { fc } from "../../../test/support/property.ts";
 import { SeededRandom, type SimFileSystem } from "../../../test/support/sim/index.ts";
 import { damage, fuzz, fuzzDamage, type Damage } from "../../../test/support/fuzz.ts";
-import { inspectSegment, WalError } from "../src/index.ts";
+import { WalError } from "../src/index.ts";
 import { decodeSegmentHead } from "../src/payloads.ts";
 import {
   readRecord,
@@ -12,6 +12,7 @@ import {
   type ScannedRecord,
 } from "../src/record.ts";
 import { createClosedLog, tryOpen } from "./harness.ts";
+import { inspectSegment } from "./inspect-segment.ts";
 
 const log = await createClosedLog();
 

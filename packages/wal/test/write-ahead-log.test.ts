@@ -14,7 +14,6 @@ import {
   RecordingLogger,
 } from "../../../test/support/platform/index.ts";
 import {
-  inspectSegment,
   logWalEvents,
   WalClosedError,
   WalCorruptError,
@@ -43,6 +42,7 @@ import {
   segmentPaths,
   tryOpen,
 } from "./harness.ts";
+import { inspectSegment } from "./inspect-segment.ts";
 
 suite("WriteAheadLog.append groups commits", () => {
   test("only one sync runs at a time, and the next covers all appends made meanwhile, in order", async () => {

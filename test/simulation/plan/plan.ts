@@ -75,9 +75,9 @@ export interface MachinePlan {
   readonly commitIntervalMillis: number;
   readonly compactionBatchLimit: number;
   readonly compactionPauseMillis: number;
-  readonly watchBatchRevisionsMax: number;
-  readonly watchSliceWatchersMax: number;
-  readonly watchFanOutWatchersMax: number;
+  readonly maxWatchBatchRevisions: number;
+  readonly maxCatchUpWatchers: number;
+  readonly maxLiveWatchers: number;
   /** Bytes that wait for a slow client before its watchers are parked. */
   readonly watchBufferBytes: number;
   /** The same of the transport, before it says that it has enough. */
@@ -116,9 +116,9 @@ export const plainPlan: Plan = {
     commitIntervalMillis: 20,
     compactionBatchLimit: 10,
     compactionPauseMillis: 10,
-    watchBatchRevisionsMax: 1_000,
-    watchSliceWatchersMax: 512,
-    watchFanOutWatchersMax: 1_000,
+    maxWatchBatchRevisions: 1_000,
+    maxCatchUpWatchers: 512,
+    maxLiveWatchers: 1_000,
     watchBufferBytes: 1024 * 1024,
     writeBufferBytes: 256 * 1024,
     autoCompaction: { mode: "off" },

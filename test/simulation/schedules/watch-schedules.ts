@@ -14,7 +14,7 @@ const tinyBatches: Partial<Plan> = {
   workloads: [],
   machine: {
     ...plainPlan.machine,
-    ...{ watchBatchRevisionsMax: 1, watchSliceWatchersMax: 1, watchFanOutWatchersMax: 5 },
+    ...{ maxWatchBatchRevisions: 1, maxCatchUpWatchers: 1, maxLiveWatchers: 5 },
   },
 };
 

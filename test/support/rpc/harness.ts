@@ -9,8 +9,6 @@ export interface ComplianceOptions {
   readonly maxRequestBytes?: number;
   readonly maxConcurrentStreams?: number;
   readonly minPingIntervalMillis?: number;
-  /** @deprecated Use `minPingIntervalMillis`. */
-  readonly pingIntervalMinMillis?: number;
   readonly keepaliveTimeMillis?: number;
   readonly keepaliveTimeoutMillis?: number;
   readonly writeBufferBytes?: number;
@@ -61,10 +59,7 @@ export async function startHarness(
   const handlerErrors: { path: string; error: unknown }[] = [];
   const observed: string[] = [];
   let openCalls = 0;
-  const { minPingIntervalMillis: interval } = options;
-  // A factory may know the option by its former name.
-  const named = interval === undefined ? options : { ...options, pingIntervalMinMillis: interval };
-  const rpc = factory(named, {
+  const rpc = factory(options, {
     onHandlerError: (path, error) => handlerErrors.push({ path, error }),
     observer: {
       callStarted: ({ path }) => {

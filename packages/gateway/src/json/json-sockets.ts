@@ -29,15 +29,13 @@ export interface JsonSocketsOptions extends JsonGatewayOptions, GuardOptions {}
 
 /** Serves the WebSockets that clients of an HTTP server open below `/v3/`. */
 export class JsonSockets {
-  readonly #server: Server;
   readonly #options: JsonSocketsOptions;
   /** Exists since the first WebSocket. */
   #sockets: WebSocketServer | undefined;
 
   constructor(server: Server, options: JsonSocketsOptions) {
-    this.#server = server;
     this.#options = options;
-    // Newer versions of Node ask before they take a connection from its server.
+    // Other requests with the header `Upgrade`, such as for HTTP/2, are served as if without it.
     Object.assign(server, { shouldUpgradeCallback: isWebSocket });
     server.on("upgrade", (request, _socket, head) => {
       this.#upgrade(request, head).catch((error: unknown) => {
@@ -55,10 +53,6 @@ export class JsonSockets {
 
   async #upgrade(request: IncomingMessage, head: Buffer): Promise<void> {
     const { socket } = request;
-    if (!isWebSocket(request)) {
-      serveWithoutUpgrade(this.#server, request, head);
-      return;
-    }
     socket.on("error", () => undefined); // The close that follows is what counts.
     if (!this.#admit(request)) return;
     // Few members need it, and it would make up much of their start.
@@ -153,21 +147,4 @@ function tokenOf({ headers }: IncomingMessage): string | undefined {
   const [, protocol] = /^Bearer, *(.+)$/.exec(headers["sec-websocket-protocol"] ?? "") ?? [];
   const [, cookie] = /(?:^|; *)token=([^;]+)/.exec(headers.cookie ?? "") ?? [];
   return protocol ?? cookie;
-}
-
-/**
- * Older versions of Node take a connection from its server if a request has the header `Upgrade`,
- * as those of clients that would like HTTP/2 do. This gives it back with the same request, but for
- * that header.
- */
-function serveWithoutUpgrade(server: Server, request: IncomingMessage, head: Buffer): void {
-  const { method = "", url = "", httpVersion, rawHeaders, socket } = request;
-  const lines = [`${method} ${url} HTTP/${httpVersion}`];
-  for (let index = 0; index < rawHeaders.length; index += 2) {
-    const [name = "", value = ""] = rawHeaders.slice(index, index + 2);
-    if (name.toLowerCase() !== "upgrade") lines.push(`${name}: ${value}`);
-  }
-  socket.unshift(Buffer.concat([Buffer.from(`${lines.join("\r\n")}\r\n\r\n`, "latin1"), head]));
-  server.emit("connection", socket);
-  process.nextTick(() => socket.resume());
 }

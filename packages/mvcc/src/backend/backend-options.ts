@@ -18,39 +18,14 @@ export interface BackendOptions {
    * failed flush it is not known what is on the disk.
    */
   readonly onFailure: (error: Error) => void;
-  /** @deprecated Use `maxCommitRows`. */
-  readonly commitRowsMax?: number;
-  /** @deprecated Use `maxCommitBytes`. */
-  readonly commitBytesMax?: number;
-  /** @deprecated Use `maxFeedRows`. */
-  readonly feedRowsMax?: number;
-  /** @deprecated Use `maxCacheBytes`. */
-  readonly cacheBytesMax?: number;
 }
 
 /** Defaults of {@link BackendOptions}; a failure is then only thrown by the next call. */
-export const defaultBackendOptions: Required<BackendOptions> = {
+export const defaultBackendOptions: BackendOptions = {
   commitIntervalMillis: 500,
   maxCommitRows: 65_536,
   maxCommitBytes: 32 * 1024 * 1024,
   maxFeedRows: 4096,
   maxCacheBytes: 32 * 1024 * 1024,
   onFailure: () => undefined,
-  commitRowsMax: 65_536,
-  commitBytesMax: 32 * 1024 * 1024,
-  feedRowsMax: 4096,
-  cacheBytesMax: 32 * 1024 * 1024,
 };
-
-/** Fills in defaults, and takes bounds under their old names too. */
-export function completeBackendOptions(options: Partial<BackendOptions>): BackendOptions {
-  const defaults = defaultBackendOptions;
-  return {
-    ...defaults,
-    ...options,
-    maxCommitRows: options.maxCommitRows ?? options.commitRowsMax ?? defaults.maxCommitRows,
-    maxCommitBytes: options.maxCommitBytes ?? options.commitBytesMax ?? defaults.maxCommitBytes,
-    maxFeedRows: options.maxFeedRows ?? options.feedRowsMax ?? defaults.maxFeedRows,
-    maxCacheBytes: options.maxCacheBytes ?? options.cacheBytesMax ?? defaults.maxCacheBytes,
-  };
-}

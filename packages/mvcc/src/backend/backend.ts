@@ -85,8 +85,6 @@ export interface Backend {
    * @throws StoreCorruptError always.
    */
   reportCorruption(what: string): never;
-  /** @deprecated Use {@link Backend.reportCorruption}. */
-  condemn(what: string): never;
 
   /**
    * Ends a unit of writes.
@@ -162,8 +160,6 @@ export interface ScanRange {
    * visitor that does not keep rows. @default false
    */
   readonly reusesBuffer?: boolean;
-  /** @deprecated Use `reusesBuffer`. Values are copied. */
-  readonly isLent?: boolean;
 }
 
 /** Receives one row; return false to stop the scan. */

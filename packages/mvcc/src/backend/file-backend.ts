@@ -19,7 +19,7 @@ import {
 } from "../errors.ts";
 import type { Key } from "../key.ts";
 import { isVersionKey, mainOf, revisionKey, subOf } from "../revision-key.ts";
-import { completeBackendOptions, type BackendOptions } from "./backend-options.ts";
+import { defaultBackendOptions, type BackendOptions } from "./backend-options.ts";
 import {
   bucketNames,
   type Backend,
@@ -161,7 +161,12 @@ export class FileBackend implements Backend {
     // a crash.
     else await syncDirectoryOf(fileSystem, path);
     const environment = await openSafely(engine, path, dependencies.timers);
-    return new FileBackend(path, environment, completeBackendOptions(options), dependencies);
+    return new FileBackend(
+      path,
+      environment,
+      { ...defaultBackendOptions, ...options },
+      dependencies,
+    );
   }
 
   get stagedBytes(): number {
@@ -229,11 +234,6 @@ export class FileBackend implements Backend {
   rowCount(bucket: BucketName): number | undefined {
     const isStaged = this.#active.writeCount > 0 || this.#committing !== undefined;
     return isStaged ? undefined : this.#stored.rowCount(bucket);
-  }
-
-  /** @deprecated Use `reportCorruption`. */
-  condemn(what: string): never {
-    return this.reportCorruption(what);
   }
 
   reportCorruption(what: string): never {

@@ -145,11 +145,6 @@ export class MemoryBackend implements Backend {
     return this.#visible[bucket].size;
   }
 
-  /** @deprecated Use `reportCorruption`. */
-  condemn(what: string): never {
-    return this.reportCorruption(what);
-  }
-
   reportCorruption(what: string): never {
     throw new StoreCorruptError(what);
   }

@@ -101,11 +101,6 @@ export class OpenStreams {
     return bytes;
   }
 
-  /** @deprecated Use {@link OpenStreams.maxWatchBufferedBytes}. */
-  get watchBufferedBytesMost(): number {
-    return this.maxWatchBufferedBytes;
-  }
-
   /** Bytes buffered for the slowest client that watches. O(streams with watches). */
   get maxWatchBufferedBytes(): number {
     let most = 0;

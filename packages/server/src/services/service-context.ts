@@ -1,7 +1,7 @@
 import type { RefusedProgram, ResponseHeaderInit } from "@quorate/api";
 import type { RpcCall } from "@quorate/grpc";
 import type { Generation, Member, MemberProposal } from "@quorate/member";
-import type { FileSystem, Runtime } from "@quorate/platform";
+import type { Runtime } from "@quorate/platform";
 import type { Access } from "./auth/access.ts";
 import { HeaderEncoder } from "./header.ts";
 import type { ServiceMeter } from "./service-meter.ts";
@@ -19,8 +19,6 @@ export interface ServiceOptions {
   readonly watchProgressMillis: number;
   /** Bytes buffered for a slow client before its watchers are paused. */
   readonly watchBufferBytes: number;
-  /** @deprecated Has no effect: snapshots are streamed. */
-  readonly snapshotDirectory?: string;
   /** Bytes of a snapshot that are read in one turn of the event loop. @default 256 KiB */
   readonly snapshotSliceBytes?: number;
   /** Pause between two slices of a snapshot. @default until the next turn */
@@ -33,8 +31,6 @@ export interface ServiceOptions {
 export interface ServiceContext extends Runtime {
   readonly member: Member;
   readonly options: ServiceOptions;
-  /** @deprecated Has no effect: snapshots are streamed. */
-  readonly fileSystem?: FileSystem;
   readonly headers: HeaderEncoder;
   readonly access: Access;
   /** @default nothing is measured */

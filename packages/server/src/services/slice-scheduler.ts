@@ -85,12 +85,6 @@ export class SliceScheduler {
     return this.#heldBytes >= this.#maxHeldBytes;
   }
 
-  /** @deprecated Has no effect: a response that was sent holds back no other. */
-  trackResponse(_call: Pick<RpcCall, "bufferedBytes">): void {}
-
-  /** @deprecated Has no effect: a response that was sent holds back no other. */
-  noteAnswer(_call: Pick<RpcCall, "bufferedBytes">): void {}
-
   /** Runs the first slice now, which completes most tasks, and the others in later turns. */
   begin(task: SlicedTask): void {
     if (this.#runSlice(task)) this.add(task);

@@ -1,13 +1,13 @@
 import type { FileSystem } from "@quorate/platform";
 import type { Entry } from "@quorate/raft";
-import { toCorrupt } from "./recovery.ts";
-import { readSegment } from "./segment-bytes.ts";
-import { decodeAppend, type SegmentHead } from "./payloads.ts";
-import type { RecordType, ScannedRecord } from "./record.ts";
-import { scanSegment, type SegmentTail } from "./segment-scan.ts";
+import { toCorrupt } from "../src/recovery.ts";
+import { readSegment } from "../src/segment-bytes.ts";
+import { decodeAppend, type SegmentHead } from "../src/payloads.ts";
+import type { RecordType, ScannedRecord } from "../src/record.ts";
+import { scanSegment, type SegmentTail } from "../src/segment-scan.ts";
 
 /** A summary of one record, for people to read. */
-export interface RecordSummary {
+interface RecordSummary {
   readonly type: RecordType;
   readonly offset: number;
   /** Bytes in the file, framing included. */
@@ -20,14 +20,14 @@ export interface RecordSummary {
 }
 
 /** A summary of one segment, for people to read. */
-export interface SegmentSummary {
+interface SegmentSummary {
   readonly head: SegmentHead;
   readonly records: readonly RecordSummary[];
   readonly tail: SegmentTail;
 }
 
 /**
- * Reads one segment without changing it, for offline tools.
+ * Reads one segment without changing it.
  *
  * @throws The errors of `WriteAheadLog.open`, except that a torn or corrupt tail is returned.
  */
