@@ -9,7 +9,7 @@ bash .scripts/install-interop.sh
   git grep --files-with-matches --extended-regexp '^#!.*/(env )?(ba)?sh$'
 } | sort --unique | xargs shellcheck
 # The script that quoratectl init writes for each host.
-node --print 'require("./packages/ctl/dist/init/install-script.js").installScript' | shellcheck -
+node --print 'require("./packages/ctl/src/init/install-script.ts").installScript' | shellcheck -
 
 unformatted=$(git ls-files '*.go' | xargs gofmt -d)
 if [ -n "$unformatted" ]; then

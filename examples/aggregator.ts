@@ -1,7 +1,7 @@
 /**
  * An aggregator in outline: all candidates follow the rules, and only the leader writes.
  *
- *     node --import=./test/support/typescript/register.mjs examples/aggregator.ts shard-7
+ *     node examples/aggregator.ts shard-7
  *     aggregator-1
  */
 import { once } from "node:events";

@@ -3,7 +3,7 @@
  * pods, and keeps its rules through a broken file and a kill. It has no receiver here, so the
  * example reads the results at `/results`.
  *
- *     node --import=./test/support/typescript/register.mjs examples/one-file.ts
+ *     node examples/one-file.ts
  */
 import { copyFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";

@@ -1,7 +1,7 @@
 /**
  * For operators: who are the members, who leads, what is registered, how does it do.
  *
- *     node --import=./test/support/typescript/register.mjs examples/operator.ts
+ *     node examples/operator.ts
  */
 import { connect } from "@quorate/client";
 import { Election, Registry } from "@quorate/recipes";

@@ -6,7 +6,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
-import { sourceArguments } from "../test/support/typescript/arguments.mjs";
 
 /**
  * How long a step may take before it counts as failed. A busy machine needs many times the usual.
@@ -80,7 +79,7 @@ export class Program {
     environment: Readonly<Record<string, string>>,
   ): Program {
     const path = fileURLToPath(new URL(file, import.meta.url));
-    return new Program(args.at(-1) ?? file, [...sourceArguments, path, ...args], environment);
+    return new Program(args.at(-1) ?? file, [path, ...args], environment);
   }
 
   /**

@@ -2,7 +2,7 @@
  * An Express service: it registers, stays registered, calls its peers by name, and drains when it
  * is stopped.
  *
- *     node --import=./test/support/typescript/register.mjs examples/service.ts web web-1
+ *     node examples/service.ts web web-1
  */
 import { once } from "node:events";
 import express from "express";

@@ -14,26 +14,26 @@ jobs:
       fail-fast: false
       matrix:
         command:
-          - npm run test:nightly
+          - npm test -- nightly
           - env QUORATE_CASES=all .ci/run
-          - npm run bad-day
-          - npm run bad-day -- --scenario far-apart
-          - npm run bad-day -- --scenario lasting
-          - npm run bad-day -- --scenario overload
-          - npm run bad-day -- --scenario disasters
-          - npm run bad-day -- --scenario patroni
-          - npm run bad-day -- --scenario metrics
-          - npm run bad-day -- --scenario one-url
-          - npm run bad-day -- --scenario two-urls
-          - npm run bad-day -- --scenario fresh
-          - npm run ordinary-days -- --days 30 --jobs 2
-          - npm run metric-days -- --days 300
-          - env PROMETHEUS3_BINARY=/tmp/prometheus3 npm run bad-day -- --scenario metrics
-          - env PROMETHEUS3_BINARY=/tmp/prometheus3 npm run bad-day -- --scenario routers
-          - env PROMETHEUS3_BINARY=/tmp/prometheus3 npm run test:interop -- interop/alerts
-          - sh -c "npm run build && .scripts/lint-others.sh --vet"
-          - npm run soak
-          - npm run mutants
+          - npm run scenario -- bad-day
+          - npm run scenario -- bad-day --scenario far-apart
+          - npm run scenario -- bad-day --scenario lasting
+          - npm run scenario -- bad-day --scenario overload
+          - npm run scenario -- bad-day --scenario disasters
+          - npm run scenario -- bad-day --scenario patroni
+          - npm run scenario -- bad-day --scenario metrics
+          - npm run scenario -- bad-day --scenario one-url
+          - npm run scenario -- bad-day --scenario two-urls
+          - npm run scenario -- bad-day --scenario fresh
+          - npm run scenario -- ordinary-days --days 30 --jobs 2
+          - npm run scenario -- metric-days --days 300
+          - env PROMETHEUS3_BINARY=/tmp/prometheus3 npm run scenario -- bad-day --scenario metrics
+          - env PROMETHEUS3_BINARY=/tmp/prometheus3 npm run scenario -- bad-day --scenario routers
+          - env PROMETHEUS3_BINARY=/tmp/prometheus3 npm test -- interop interop/alerts
+          - .scripts/lint-others.sh --vet
+          - npm run scenario -- soak
+          - npm run sim -- mutants
           - npm run sim -- --seconds 7200
           - npm run sim -- --focus routers --seconds 3600
           - npm run sim -- --focus disasters --seconds 3600
@@ -58,7 +58,7 @@ jobs:
           cache-dependency-path: test/bad-day/go/go.sum
       - run: sudo apt-get update && sudo apt-get install --yes strace iproute2 prometheus faketime victoria-metrics
       - name: Build vmagent, which judges the import of its rules
-        if: matrix.command == 'npm run test:nightly'
+        if: matrix.command == 'npm test -- nightly'
         env:
           GOTOOLCHAIN: go1.27.5
         run: |
@@ -67,7 +67,7 @@ jobs:
           go build -mod=readonly -o "$RUNNER_TEMP/vmagent" ./app/vmagent
           echo "VMAGENT_BINARY=$RUNNER_TEMP/vmagent" >> "$GITHUB_ENV"
       - name: Build OpenTelemetry's collector, which is tested as a sender
-        if: matrix.command == 'npm run test:nightly'
+        if: matrix.command == 'npm test -- nightly'
         env:
           GOTOOLCHAIN: go1.27.5
         run: |
@@ -86,7 +86,7 @@ jobs:
           cd prometheus
           go build -tags remove_all_sd -o /tmp/prometheus3 ./cmd/prometheus
       - name: Install Helm and the API server, which judge the chart, and Traefik
-        if: matrix.command == 'npm run test:nightly'
+        if: matrix.command == 'npm test -- nightly'
         run: |
           "$CONDA/bin/conda" create --yes --prefix "$RUNNER_TEMP/kubernetes" --override-channels --channel conda-forge \
             kubernetes-server=1.34.3 kubernetes-client=1.34.3 kubernetes-helm=4.2.0 traefik=3.7.1
@@ -94,7 +94,7 @@ jobs:
           echo "TRAEFIK_BINARY=$RUNNER_TEMP/kubernetes/bin/traefik" >> "$GITHUB_ENV"
       - name: Fetch the public dashboards and pages on which suggest is measured
         # They belong to others. The variable names a .tar.gz with the folders that public-dashboards.test.ts lists.
-        if: matrix.command == 'npm run test:nightly'
+        if: matrix.command == 'npm test -- nightly'
         env:
           ARCHIVE_URL: ${{ vars.PUBLIC_METRICS_URL }}
         run: |
@@ -107,7 +107,7 @@ jobs:
           tar --extract --file "$RUNNER_TEMP/public.tar.gz" --directory "$RUNNER_TEMP/public"
           echo "PUBLIC_METRICS=$RUNNER_TEMP/public" >> "$GITHUB_ENV"
       - name: Fetch the dashboards and rules of monitoring-mixins
-        if: matrix.command == 'npm run test:nightly'
+        if: matrix.command == 'npm test -- nightly'
         run: |
           git clone --depth 1 https://github.com/monitoring-mixins/website "$RUNNER_TEMP/mixins"
           echo "PUBLIC_MIXINS=$RUNNER_TEMP/mixins/assets" >> "$GITHUB_ENV"
@@ -148,7 +148,7 @@ jobs:
       - run: |
           /usr/share/miniconda/bin/conda create --yes --prefix /opt/kubernetes --override-channels --channel conda-forge \
             kubernetes-server=1.34.3 kubernetes-node=1.34.3 kubernetes-client=1.34.3 kubernetes-helm=4.2.0 etcd=3.4.16 coredns=1.8.4 rclone=1.73.3 seaweedfs=4.18
-      - run: npm run test:kubelet
+      - run: npm run scenario -- kubelet
       - name: Keep the logs of the node and of all pods
         if: failure()
         uses: actions/upload-artifact@v7

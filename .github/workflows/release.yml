@@ -43,9 +43,9 @@ jobs:
         run: npm pkg set repository.type=git "repository.url=git+$GITHUB_SERVER_URL/$GITHUB_REPOSITORY.git"
       - run: npm run release
       - if: runner.os == 'Linux'
-        run: sudo --preserve-env=PATH,KUBERNETES_BINARIES sh -c 'git config --global --add safe.directory "*" && PATH=$0 npm run test:release' "$PATH"
+        run: sudo --preserve-env=PATH,KUBERNETES_BINARIES sh -c 'git config --global --add safe.directory "*" && PATH=$0 npm test -- release' "$PATH"
       - if: runner.os == 'macOS'
-        run: npm run test:release
+        run: npm test -- release
       - uses: actions/upload-artifact@v7
         with:
           name: ${{ matrix.os }}

@@ -1,5 +1,5 @@
 /**
- * `npm run metric-days`: plays generated days, and counts where alerts on the results disagree with
+ * `npm run scenario -- metric-days`: plays generated days, and counts where alerts on the results disagree with
  * the raw data.
  */
 import { randomInt } from "node:crypto";

@@ -1,5 +1,5 @@
 /**
- * `npm run bad-day`: prints the plan, builds what it needs, and plays it in namespaces of its own.
+ * `npm run scenario -- bad-day`: prints the plan, builds what it needs, and plays it in namespaces of its own.
  *
  * The day runs as the first process of new PID, mount and network namespaces. So two runs share no
  * address, no packet can leave, and the kernel removes all processes, disks and devices at its end.
@@ -9,11 +9,10 @@ import { randomInt } from "node:crypto";
 import { once } from "node:events";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { sourceArguments } from "../support/typescript/arguments.mjs";
 import { describePlan, drawPlan, type PlanOptions, scenarios } from "./plan.ts";
 import { prepare, unshareArguments } from "./prepare.ts";
 
-const usage = `Usage: npm run bad-day -- [flags]
+const usage = `Usage: npm run scenario -- bad-day [flags]
 
   --seed N          repeats a plan (default: a new seed)
   --scenario NAME   ${Object.keys(scenarios).join(", ")} (default: everything)
@@ -40,11 +39,10 @@ try {
     await prepare(plan);
     const play = [join(import.meta.dirname, "play.ts"), JSON.stringify({ ...options, keep })];
     // The day ends when its input closes, however this process ends.
-    const day = spawn(
-      "unshare",
-      [...unshareArguments, process.execPath, ...sourceArguments, ...play],
-      { stdio: ["pipe", "inherit", "inherit"], detached: true },
-    );
+    const day = spawn("unshare", [...unshareArguments, process.execPath, ...play], {
+      stdio: ["pipe", "inherit", "inherit"],
+      detached: true,
+    });
     const [code] = (await once(day, "exit")) as [number | null];
     process.exitCode = code ?? 1;
   }

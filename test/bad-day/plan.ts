@@ -254,7 +254,7 @@ export function drawPlan({ seed, scenario, only }: PlanOptions): Plan {
   if (drawn === undefined) {
     throw new Error(`Cannot play "${scenario}": expected ${Object.keys(scenarios).join(" or ")}`);
   }
-  const command = `npm run bad-day -- --scenario ${scenario} --seed ${seed}`;
+  const command = `npm run scenario -- bad-day --scenario ${scenario} --seed ${seed}`;
   if (only === undefined) return { ...drawn, command };
   const names = new Set(drawn.steps.flatMap((step) => Object.keys(step)));
   for (const name of only) {

@@ -29,9 +29,8 @@ import { after, describe, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { noopLogger } from "@quorate/platform";
 import { loadOptions, startServer } from "@quorate/server";
-import { transform } from "esbuild";
 import { parse as parseYaml } from "yaml";
-import { aggregatorSettings } from "../../.scripts/start.mjs";
+import { aggregatorSettings } from "../../.scripts/start.ts";
 import { startAgent } from "../support/agent-program.ts";
 import { ChildProgram } from "../support/child-program.ts";
 import { freePorts } from "../support/free-port.ts";
@@ -196,9 +195,8 @@ function checkPrograms(): Promise<unknown> {
 
 async function runTypeScript(name: string, program: string): Promise<string> {
   await (checked ??= checkPrograms());
-  const { code } = await transform(program, { loader: "ts", target: "node26" });
-  const path = join(programs, `${name}.mjs`);
-  await writeFile(path, code);
+  const path = join(programs, `${name}.mts`);
+  await writeFile(path, program);
   return await runProgram(process.execPath, [path]);
 }
 

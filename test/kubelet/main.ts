@@ -1,12 +1,11 @@
 /**
- * `npm run test:kubelet`: builds the images, and runs chart.test.ts in namespaces of its own. So no
+ * `npm run scenario -- kubelet`: builds the images, and runs chart.test.ts in namespaces of its own. So no
  * packet can leave, and the kernel removes all processes, mounts and devices at its end.
  */
 import { execFileSync, spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, readdirSync, rmSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { buildRelease } from "../support/earlier-release.ts";
-import { sourceArguments } from "../support/typescript/arguments.mjs";
 import { nodeAddress } from "./node.ts";
 
 const root = join(import.meta.dirname, "../..");
@@ -42,7 +41,7 @@ const { status } = spawnSync(
     // The node ends with this process, however that ends.
     ...["--pdeathsig=KILL", "unshare", ...namespaces, "--fork", "--kill-child"],
     ...[join(import.meta.dirname, "namespaces.sh"), logs, nodeAddress],
-    ...[process.execPath, ...sourceArguments, "--test-reporter=spec", ...process.argv.slice(2)],
+    ...[process.execPath, "--test-reporter=spec", ...process.argv.slice(2)],
     join(import.meta.dirname, "chart.test.ts"),
   ],
   { env: environment, stdio: ["ignore", "inherit", "inherit"] },

@@ -3,7 +3,7 @@
 # Arguments: the folder for logs, the node's address, and the command. Only that folder outlasts them.
 set -euo pipefail
 if [ $$ != 1 ]; then
-  echo "Cannot mount over the host's folders: run npm run test:kubelet" >&2
+  echo "Cannot mount over the host's folders: run npm run scenario -- kubelet" >&2
   exit 2
 fi
 logs=$1 address=$2

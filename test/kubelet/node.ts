@@ -46,7 +46,11 @@ export async function eventually<T>(
 
 /** Starts the node, which ends with its namespaces. @param images - Files in Docker's format. */
 export async function startNode(images: readonly string[]): Promise<void> {
-  assert.equal(process.env["HOME"], home, "Cannot start a node here: run npm run test:kubelet");
+  assert.equal(
+    process.env["HOME"],
+    home,
+    "Cannot start a node here: run npm run scenario -- kubelet",
+  );
   await Promise.all([startControlPlane(), startRuntime(images)]);
   const kubelet = write("kubelet.json", {
     apiVersion: "kubelet.config.k8s.io/v1beta1",

@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 import { connect, op } from "@quorate/client";
-import { buildEtcd } from "../../.scripts/etcd.mjs";
+import { buildEtcd } from "../../.scripts/etcd.ts";
 import { binaries, startApiServer, writeKubeconfig } from "../support/api-server.ts";
 import { ChildProgram } from "../support/child-program.ts";
 import { ClusterProcesses, quorateCommand } from "../support/cluster-processes.ts";

@@ -3,11 +3,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { ChildProgram } from "../support/child-program.ts";
-import { sourceArguments } from "../support/typescript/arguments.mjs";
 
 test("npm run demo metrics prints the rates of the shop's steady load", async () => {
   const path = fileURLToPath(new URL("../../examples/metrics.ts", import.meta.url));
-  const { stdout, stderr } = await ChildProgram.run(process.execPath, [...sourceArguments, path], {
+  const { stdout, stderr } = await ChildProgram.run(process.execPath, [path], {
     timeoutMillis: 600_000,
   });
   assert.match(stdout, /1 in agreement, 0 different/);

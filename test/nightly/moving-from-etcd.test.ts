@@ -17,7 +17,7 @@ import { after, test } from "node:test";
 import { PermissionType } from "@quorate/api";
 import { connect, EtcdError, op, type Client, type ClientOptions } from "@quorate/client";
 import { Registry } from "@quorate/recipes";
-import { buildEtcd } from "../../.scripts/etcd.mjs";
+import { buildEtcd } from "../../.scripts/etcd.ts";
 import { issue, save, type Issued } from "../support/certificates.ts";
 import { ChildProgram } from "../support/child-program.ts";
 import { quorateCommand } from "../support/cluster-processes.ts";

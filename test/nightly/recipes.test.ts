@@ -14,7 +14,6 @@ import { ClusterProcesses } from "../support/cluster-processes.ts";
 import { write } from "../support/cluster-requests.ts";
 import { freePorts } from "../support/free-port.ts";
 import type { MemberProcess } from "../support/member-process.ts";
-import { sourceArguments } from "../support/typescript/arguments.mjs";
 import type { Answer, Order } from "./recipes-process.ts";
 
 /** One process for each, with so many services. */
@@ -39,7 +38,7 @@ before(async () => {
   cluster = await ClusterProcesses.start(3);
   const program = fileURLToPath(new URL("recipes-process.ts", import.meta.url));
   processes = ttlsSeconds.map((ttlSeconds) => {
-    const child = fork(program, { execArgv: [...sourceArguments] });
+    const child = fork(program, { execArgv: [] });
     const ended = once(child, "exit").then(() => assert.fail("R2: a process has ended"));
     // Noticed by the next question, not by its end after the tests.
     ended.catch(() => undefined);

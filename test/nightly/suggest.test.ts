@@ -23,7 +23,6 @@ import { ClusterProcesses } from "../support/cluster-processes.ts";
 import { until } from "../support/deadline.ts";
 import { freePorts } from "../support/free-port.ts";
 import { type Matrix, Prometheus, type Steps } from "../support/prometheus.ts";
-import { sourceArguments } from "../support/typescript/arguments.mjs";
 
 const inRoot = (path: string): string => fileURLToPath(new URL(`../../${path}`, import.meta.url));
 const waitMillis = 180_000;
@@ -66,7 +65,6 @@ test("suggested rules halve the series at a receiver as predicted, and every exp
   await using cluster = await ClusterProcesses.start(3);
   await using receiver = await Prometheus.start();
   await using shop = new ChildProgram(process.execPath, [
-    ...sourceArguments,
     fileURLToPath(new URL("./shop-process.ts", import.meta.url)),
   ]);
   const pods = podsAt(Number(await shop.output(/\n/)));
@@ -147,7 +145,6 @@ test("rules for a slow job, for unread buckets and under the advised offset keep
   await using cluster = await ClusterProcesses.start(1);
   await using receiver = await Prometheus.start();
   await using shop = new ChildProgram(process.execPath, [
-    ...sourceArguments,
     fileURLToPath(new URL("./shop-process.ts", import.meta.url)),
   ]);
   const pods = podsAt(Number(await shop.output(/\n/)));

@@ -1,26 +1,29 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { filesBelow, tierOf, tiers } from "../../.scripts/test/tiers.mjs";
+import { chooseFiles, testFiles, tierOf, tiers } from "../../.scripts/test/tiers.ts";
+import { files } from "../documents/documents.ts";
 import { inTurn } from "../support/in-turn.ts";
 
 const read = (path: string): string =>
   readFileSync(new URL(`../../${path}`, import.meta.url), "utf8");
 
-test("every test file is in a tier", () => {
-  const tests = filesBelow().filter((path) => /(\.spec|[._-]test)\.[cm]?[jt]sx?$/.test(path));
+test("the runner finds every test file", () => {
+  const tests = files.filter((path) => /(\.spec|[._-]test)\.[cm]?[jt]sx?$/.test(path));
   assert.ok(tests.length > 400);
-  assert.deepEqual(
-    tests.filter((path) => tierOf(path) === undefined),
-    [],
-    "see .scripts/test/tiers.mjs",
-  );
-  for (const path of [
-    "test/new/a.test.ts",
-    "packages/wal/src/a.test.ts",
-    "packages/wal/test/a.test.js",
-  ])
-    assert.equal(tierOf(path), undefined, path);
+  assert.deepEqual(testFiles(), tests.toSorted());
+});
+
+test("npm test takes tiers and parts of paths", (t) => {
+  t.mock.method(console, "error", () => undefined);
+  const tiersOf = (...words: string[]): string =>
+    [...new Set(chooseFiles(words, assert.fail).map(tierOf))].toSorted().join();
+  assert.equal(tiersOf(), "logic,smoke");
+  assert.equal(tiersOf("work", "nightly"), "nightly,work");
+  assert.equal(tiersOf("packages/ctl"), "logic");
+  assert.equal(tiersOf("interop", "packages/ctl"), "interop");
+  assert.equal(tiersOf("./test/nightly/kill.test.ts"), "nightly");
+  assert.throws(() => tiersOf("smoke", "packages/ctl"), /Cannot test "packages\/ctl"/);
 });
 
 test("every tier is run by .ci/run or by a workflow, and with all its cases at night", () => {
@@ -29,8 +32,13 @@ test("every tier is run by .ci/run or by a workflow, and with all its cases at n
     ".github/workflows/nightly.yml",
     ".github/workflows/release.yml",
   ].map(read);
-  for (const { command } of Object.values(tiers))
-    assert.match(ci + nightly + release, new RegExp(`${command}$`, "m"));
+  const commands = [
+    ...tiers.slice(2).map((tier) => `test -- ${tier}`),
+    "test",
+    "scenario -- kubelet",
+  ];
+  for (const command of commands)
+    assert.match(ci + nightly + release, new RegExp(`npm (run )?${command}$`, "m"));
   assert.match(nightly, /QUORATE_CASES=all \.ci\/run$/m);
 });
 

@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { test } from "node:test";
-import { sourceArguments } from "../support/typescript/arguments.mjs";
 import { describeEnd } from "./watchdog.ts";
 
 for (const [name, run, expected] of [
@@ -21,7 +20,7 @@ for (const [name, run, expected] of [
       watchdog.startWatchdog(1_000);
       watchdog.orExit((async () => { ${run} })());
     })`;
-    const child = spawn(process.execPath, [...sourceArguments, "--eval", program], {
+    const child = spawn(process.execPath, ["--eval", program], {
       stdio: ["ignore", "ignore", "inherit", "ipc"],
       timeout: 300_000,
     });

@@ -103,7 +103,7 @@ test("on a Node that is too old each command ends with one sentence", async () =
   const old = 'Object.defineProperty(process.versions, "node", { value: "24.16.0" });';
   const preload = `--import=data:text/javascript,${encodeURIComponent(old)}`;
   await assert.rejects(
-    promisify(execFile)(process.execPath, [preload, ".scripts/dev.mjs", "test"], { cwd: root }),
+    promisify(execFile)(process.execPath, [preload, ".scripts/dev.js", "test"], { cwd: root }),
     {
       code: 1,
       stderr: /^Cannot run on Node 24\.16\.0: Quorate needs Node >=26 [^\n]*\n$/,

@@ -1,5 +1,5 @@
 /**
- * `npm run soak [MINUTES]`: a cluster from `init` under two hours of churn of all that can end. In
+ * `npm run scenario -- soak [MINUTES]`: a cluster from `init` under two hours of churn of all that can end. In
  * the last third, the memory, descriptors and files of its programs, and the store's keys, leases,
  * users and roles must be level.
  */

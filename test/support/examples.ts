@@ -2,7 +2,6 @@ import { execFile } from "node:child_process";
 import { mkdir, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { transform } from "esbuild";
 
 const root = fileURLToPath(new URL("../../", import.meta.url));
 const documentedEndpoint = "127.0.0.1:2379";
@@ -34,7 +33,7 @@ export async function examplesOf(packageName: string): Promise<readonly Example[
 }
 
 /**
- * Runs an example in a process of its own against a store, with the built packages.
+ * Runs an example in a process of its own against a store.
  *
  * One that opens no client gets one named `client`, as its documentation implies.
  * @throws Error with the program's output when it fails or runs longer than two minutes.
@@ -42,10 +41,9 @@ export async function examplesOf(packageName: string): Promise<readonly Example[
 export async function runExample(example: Example, endpoint: string): Promise<void> {
   const folder = join(root, ".cache", "examples");
   await mkdir(folder, { recursive: true });
-  const path = join(folder, `${example.place.replaceAll(/[^\w]/g, "-")}-${process.pid}.mjs`);
+  const path = join(folder, `${example.place.replaceAll(/[^\w]/g, "-")}-${process.pid}.ts`);
   const text = example.text.includes("connect(") ? example.text : ownClient + example.text;
-  const { code } = await transform(text, { loader: "ts", target: "node26" });
-  await writeFile(path, code.replaceAll(documentedEndpoint, endpoint));
+  await writeFile(path, text.replaceAll(documentedEndpoint, endpoint));
   try {
     await new Promise<void>((resolve, reject) => {
       execFile(

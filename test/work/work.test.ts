@@ -12,7 +12,7 @@ import { changeOf, riseOf, summaryOf } from "./verdict.ts";
 const major = Number.parseInt(process.versions.node);
 const path = join(import.meta.dirname, "counts", `node-${major}.json`);
 const rewrites = process.env["REWRITE"] === "1";
-const command = "REWRITE=1 npm run test:work";
+const command = "REWRITE=1 npm test -- work";
 const skip = !rewrites && !existsSync(path) && `no counts for Node ${major}; ${command} makes them`;
 
 test("no operation takes over 3 % more work than its count on file", { skip }, async () => {

@@ -11,11 +11,10 @@ import { NodeFileSystem, NodeTimers, type FileSystem } from "@quorate/platform";
 import { SeededRandom, SimFileSystem, type SimFault } from "../../../test/support/sim/index.ts";
 import { BackendFailedError, LmdbBackend, MemoryBackend, type Backend } from "@quorate/mvcc";
 import { straceMissing } from "../../../test/support/strace.ts";
-import { sourceArguments } from "../../../test/support/typescript/arguments.mjs";
 import { openLmdb, stageUnits, temporaryDirectory, wholeUnits } from "./support.ts";
 
 const childPath = fileURLToPath(new URL("./unit-writer.ts", import.meta.url));
-const childCommand = [process.execPath, ...sourceArguments, childPath];
+const childCommand = [process.execPath, childPath];
 
 test("C25 C37 kill -9 leaves whole units, at least up to the durable mark", async () => {
   const directory = await temporaryDirectory();

@@ -9,7 +9,6 @@ import { fileURLToPath } from "node:url";
 import { SimScheduler, SimTimers } from "../../../test/support/sim/index.ts";
 import { BackendFailedError } from "@quorate/mvcc";
 import { Tmpfs, tmpfsMissing } from "../../../test/support/tmpfs.ts";
-import { sourceArguments } from "../../../test/support/typescript/arguments.mjs";
 import { causeOfFailure } from "../src/backend/cause-of-failure.ts";
 import { LmdbEnvironment } from "../src/backend/lmdb-environment.ts";
 import { bytes, openLmdb, temporaryDirectory, wholeUnits } from "./support.ts";
@@ -18,7 +17,7 @@ test("B3 a failed commit is told once with LMDB's reason and leaves whole units"
   const directory = await temporaryDirectory();
   const path = join(directory.path, "db");
   const childPath = fileURLToPath(new URL("./failing-writer.ts", import.meta.url));
-  const node = [process.execPath, ...sourceArguments, childPath, path];
+  const node = [process.execPath, childPath, path];
   const child = spawn("sh", ["-c", 'ulimit -f 4000; exec "$@"', "sh", ...node], {
     stdio: ["ignore", "pipe", "inherit"],
   });

@@ -15,7 +15,6 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { after, test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { sourceArguments } from "../../../test/support/typescript/arguments.mjs";
 import { NodeFileSystem } from "../src/index.ts";
 import { SimFileSystem } from "../../../test/support/sim/index.ts";
 import { describeFileSystem } from "../../../test/support/platform/index.ts";
@@ -63,7 +62,7 @@ async function startHolder(
   searchPath: string | undefined,
 ): Promise<{ readonly answer: string; readonly child: ChildProcess }> {
   const program = fileURLToPath(new URL("./programs/hold-lock.ts", import.meta.url));
-  const child = spawn(process.execPath, [...sourceArguments, program, path], {
+  const child = spawn(process.execPath, [program, path], {
     stdio: ["pipe", "pipe", "inherit"],
     env: { ...process.env, PATH: searchPath },
   });

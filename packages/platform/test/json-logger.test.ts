@@ -8,7 +8,6 @@ import { after, describe, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { DescriptorSink, JsonLogger, NodeClock } from "../src/index.ts";
 import type { Clock, JsonLoggerOptions, LogSink } from "../src/index.ts";
-import { sourceArguments } from "../../../test/support/typescript/arguments.mjs";
 
 const clock: Clock = {
   monotonicMillis: () => 0,
@@ -198,11 +197,9 @@ describe("JsonLogger with a stuck reader (B23, C51)", () => {
     const program = join(dirname(fileURLToPath(import.meta.url)), "programs", "log-and-exit.ts");
     // The shell makes a real pipe; spawn alone makes a socket.
     const command = '"$@" | { cat <&3 >/dev/null; cat; }';
-    const child = spawn(
-      "sh",
-      ["-c", command, "sh", process.execPath, ...sourceArguments, program],
-      { stdio: ["ignore", "pipe", "pipe", "pipe"] },
-    );
+    const child = spawn("sh", ["-c", command, "sh", process.execPath, program], {
+      stdio: ["ignore", "pipe", "pipe", "pipe"],
+    });
     let report = "";
     let stdout = "";
     child.stdout?.on("data", (part: Buffer) => (stdout += part.toString()));

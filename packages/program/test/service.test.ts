@@ -17,7 +17,6 @@ import {
 } from "../src/index.ts";
 import { defineService } from "../src/service.ts";
 import { ChildProgram } from "../../../test/support/child-program.ts";
-import { sourceArguments } from "../../../test/support/typescript/arguments.mjs";
 
 const directory = mkdtempSync(join(tmpdir(), "quorate-program-"));
 after(() => rmSync(directory, { recursive: true }));
@@ -142,7 +141,7 @@ test("a signal during the start closes the service and ends the process", async 
     const create = () => ({ start, close: async () => console.log("closed") });
     const { runParsed } = await import("${entry}");
     await runParsed({ create }, { kind: "run", options: { logLevel: "error" }, warnings: [] });`;
-  const words = [...sourceArguments, "--input-type=module", "--eval", script];
+  const words = ["--input-type=module", "--eval", script];
   const { code, stdout } = await ChildProgram.run(process.execPath, words, {
     timeoutMillis: 100_000,
   });

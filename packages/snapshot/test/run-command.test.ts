@@ -7,7 +7,6 @@ import { after, test } from "node:test";
 import { NodeTimers } from "@quorate/platform";
 import { SimScheduler, SimTimers } from "../../../test/support/sim/index.ts";
 import { until } from "../../../test/support/deadline.ts";
-import { sourceArguments } from "../../../test/support/typescript/arguments.mjs";
 import { runCommand } from "../src/run-command.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "quorate-command-"));
@@ -47,13 +46,7 @@ test("runCommand leaves no command behind when its process is killed", async () 
     import { runCommand } from "${new URL("../src/run-command.ts", import.meta.url).href}";
     const limits = { timeoutMillis: 600_000, timers: new NodeTimers(), signal: new AbortController().signal };
     await runCommand(${JSON.stringify(sleeper)}, process.argv[1], limits);`;
-  const member = spawn(process.execPath, [
-    ...sourceArguments,
-    "--input-type=module",
-    "-e",
-    script,
-    path,
-  ]);
+  const member = spawn(process.execPath, ["--input-type=module", "-e", script, path]);
   await until(120_000, "the command to start", async () => existsSync(path) || undefined);
   member.kill("SIGKILL");
   await ended(path);

@@ -1,5 +1,5 @@
 /**
- * `npm run ordinary-days`: plays days on the subject and, where that is not perfect, on its peers.
+ * `npm run scenario -- ordinary-days`: plays days on the subject and, where that is not perfect, on its peers.
  */
 import { spawn } from "node:child_process";
 import { randomInt } from "node:crypto";
@@ -7,9 +7,8 @@ import { once } from "node:events";
 import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { buildEtcd } from "../../../.scripts/etcd.mjs";
+import { buildEtcd } from "../../../.scripts/etcd.ts";
 import { buildRelease } from "../../support/earlier-release.ts";
-import { sourceArguments } from "../../support/typescript/arguments.mjs";
 import { buildGo, cache, currentRelease, prepareMachine, unshareArguments } from "../prepare.ts";
 import type { Store } from "./cluster.ts";
 import { compare, isPerfect, type Outcome } from "./compare.ts";
@@ -19,7 +18,7 @@ import { tableOf } from "./table.ts";
 import { troubles } from "./troubles.ts";
 
 const lastRelease = "d54901d7";
-const usage = `Usage: npm run ordinary-days -- [flags]
+const usage = `Usage: npm run scenario -- ordinary-days [flags]
 
   --seed FIRST           the seed of the first day (default: a new seed)
   --days N               plays so many seeds (default: 1)
@@ -132,7 +131,7 @@ async function playDay(seed: number, flags: Flags, stores: Stores): Promise<Verd
   const lines = [
     ...[`\nDay ${seed}: ${verdict}`, describePlan(drawPlan(seed, only)), ""],
     ...[tableOf({ subject, ...peers }), "", ...reasons.map((reason) => `  FAILED: ${reason}`)],
-    `  To repeat it: npm run ordinary-days -- --seed ${seed} ${given.join(" ")}`,
+    `  To repeat it: npm run scenario -- ordinary-days --seed ${seed} ${given.join(" ")}`,
     ...(keeps ? [`  Records and logs: ${folder}`] : []),
   ];
   console.log(lines.join("\n"));
@@ -144,11 +143,7 @@ async function playDay(seed: number, flags: Flags, stores: Stores): Promise<Verd
 async function play(options: PlayOptions): Promise<Outcome> {
   if (turns.free-- <= 0) await new Promise<void>((resolve) => turns.waiting.push(resolve));
   mkdirSync(options.logFolder);
-  const script = [
-    ...sourceArguments,
-    join(import.meta.dirname, "play.ts"),
-    JSON.stringify(options),
-  ];
+  const script = [join(import.meta.dirname, "play.ts"), JSON.stringify(options)];
   // The play ends when its input closes, however this process ends.
   const child = spawn("unshare", [...unshareArguments, process.execPath, ...script], {
     stdio: ["pipe", "inherit", "inherit"],

@@ -1,5 +1,4 @@
 import { join } from "node:path";
-import { sourceArguments } from "../../support/typescript/arguments.mjs";
 import type { Day } from "../day.ts";
 import type { History } from "../history.ts";
 import type { Finding } from "../journal.ts";
@@ -25,7 +24,7 @@ interface ClientOptions {
 
 /** The command that runs a TypeScript program of this folder. */
 export function script(file: string): string[] {
-  return [process.execPath, ...sourceArguments, join(import.meta.dirname, file)];
+  return [process.execPath, join(import.meta.dirname, file)];
 }
 
 /**

@@ -3,7 +3,6 @@ import { fileURLToPath } from "node:url";
 
 import { within } from "../../support/deadline.ts";
 import type { LoadAnswer, LoadRequest, LoadResult, LoadSpec } from "./load-spec.ts";
-import { sourceArguments } from "../../support/typescript/arguments.mjs";
 
 /** How much longer than its bound a load may take, for preparing and for the last answers. */
 const graceMillis = 60_000;
@@ -58,7 +57,7 @@ export class LoadGenerator {
 
   #start(): ChildProcess {
     const child = fork(fileURLToPath(new URL("./main.ts", import.meta.url)), [], {
-      execArgv: [...sourceArguments, "--max-old-space-size=6144"],
+      execArgv: ["--max-old-space-size=6144"],
     });
     child.on("message", (answer: LoadAnswer) => {
       this.#waiting.get(answer.id)?.(answer);

@@ -1,9 +1,8 @@
-/** `npm run mutants`: plants one bug at a time, and tells what in the simulator finds it (D13). */
+/** `npm run sim -- mutants`: plants one bug at a time, and tells what in the simulator finds it (D13). */
 import { fork } from "node:child_process";
 import { availableParallelism } from "node:os";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
-import { sourceArguments } from "../../support/typescript/arguments.mjs";
 import { focuses } from "../plan/focus.ts";
 import { schedules } from "../schedules/schedules.ts";
 import { describeEnd, wasStuck } from "../watchdog.ts";
@@ -17,7 +16,7 @@ import { rollbackMutants } from "./rollback-mutants.ts";
 import { serviceMutants } from "./service-mutants.ts";
 import { storageMutants } from "./storage-mutants.ts";
 
-const help = `usage: npm run mutants -- [options] [NAME ...]
+const help = `usage: npm run sim -- mutants [options] [NAME ...]
 
 Plants the bugs of these names, or all, one at a time. Schedules of a bug's row are played first,
 then seeds, until a promise is broken.
@@ -153,9 +152,9 @@ function playsFor({ row, focus, needsSeeds }: Mutant): readonly Play[] {
 
 /** Plays in a process of its own, until something fails. @param mutant - Undefined for no bug. */
 function playAll(mutant: Mutant | undefined, order: Order): Promise<readonly Played[]> {
-  const hook = fileURLToPath(new URL("mutate.mjs", import.meta.url));
+  const hook = fileURLToPath(new URL("mutate.ts", import.meta.url));
   const worker = fork(fileURLToPath(new URL("worker.ts", import.meta.url)), [], {
-    execArgv: ["--import", hook, ...sourceArguments],
+    execArgv: ["--import", hook],
     env: { ...process.env, QUORATE_MUTANT: mutant === undefined ? "" : JSON.stringify(mutant) },
   });
   worker.send(order);
@@ -182,5 +181,5 @@ function describe({ name, row, fault }: Mutant): string {
 function commandOf({ name }: Mutant, { seed, schedule, focus }: Play): string {
   const title = schedule === undefined ? "" : ` --schedule "${schedule}"`;
   const theme = focus === undefined ? "" : ` --focus ${focus}`;
-  return `npm run mutants -- --replay ${name} --seed ${seed}${title}${theme}`;
+  return `npm run sim -- mutants --replay ${name} --seed ${seed}${title}${theme}`;
 }

@@ -27,7 +27,10 @@ after(async () => {
   client.close();
   await cluster[Symbol.asyncDispose]();
 });
-beforeEach(async () => void (await client.delete({ prefix: "_kv/" })));
+beforeEach(async (t) => {
+  // The other files of this process get the hook too.
+  if (t.filePath === import.meta.filename) await client.delete({ prefix: "_kv/" });
+});
 
 const metrics = new Set(["up", "hits_total", "open", "t_bucket", "t_sum", "t_count"]);
 

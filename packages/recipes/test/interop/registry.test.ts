@@ -8,7 +8,6 @@ import { connect, op } from "@quorate/client";
 import { Registry, type InstanceEvent, type RegistrationState } from "@quorate/recipes";
 
 import { TcpProxy } from "../../../../test/support/tcp-proxy.ts";
-import { sourceArguments } from "../../../../test/support/typescript/arguments.mjs";
 import { shareStore } from "../../../client/test/interop/shared-store.ts";
 
 const { client, member, options } = await shareStore();
@@ -214,7 +213,7 @@ test(
   async () => {
     const [endpoint = ""] = client.endpoints;
     const script = fileURLToPath(new URL("registering-process.ts", import.meta.url));
-    const child = spawn(process.execPath, [...sourceArguments, script, endpoint, "paused", "2"], {
+    const child = spawn(process.execPath, [script, endpoint, "paused", "2"], {
       stdio: ["pipe", "pipe", "inherit"],
     });
     try {

@@ -1,5 +1,6 @@
-// Runs a program for `npm start`: `node tether.mjs PROGRAM ARGUMENTS`. The parent holds the other
+// Runs a program for `npm start`: `node tether.js PROGRAM ARGUMENTS`. The parent holds the other
 // end of descriptor 3. If the parent is killed, that closes, and the program is killed too.
+// It is JavaScript, so that the programs need not load what strips types.
 import { Socket } from "node:net";
 import { pathToFileURL } from "node:url";
 

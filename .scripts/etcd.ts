@@ -7,8 +7,8 @@ import { promisify } from "node:util";
 const folder = fileURLToPath(new URL("../test/bench/etcd", import.meta.url));
 const binary = fileURLToPath(new URL("../.cache/etcd/3.7.1", import.meta.url));
 
-/** @returns {Promise<string | undefined>} Where it is; undefined if it cannot be built here. */
-export async function buildEtcd() {
+/** @returns Where it is; undefined if it cannot be built here. */
+export async function buildEtcd(): Promise<string | undefined> {
   if (existsSync(binary)) return binary;
   console.error("Building etcd 3.7.1, which takes minutes the first time ...");
   try {

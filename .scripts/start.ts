@@ -1,5 +1,5 @@
 // Runs the programs of `npm start`: a member and, once it serves, an agent and an aggregator.
-import { spawn } from "node:child_process";
+import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { constants } from "node:os";
 import { join } from "node:path";
@@ -8,28 +8,27 @@ import { fileURLToPath } from "node:url";
 
 const root = fileURLToPath(new URL("../", import.meta.url));
 
-/** @typedef {import("node:child_process").ChildProcess} ChildProcess */
-/** @typedef {{ stop(): Promise<void> }} Companion */
+interface Companion {
+  stop(): Promise<void>;
+}
 
 /**
  * Runs the programs until a signal comes or the member ends.
  *
- * @param {string[]} given - Flags of the member.
- * @returns {Promise<number>} The member's exit code, as a shell would give it.
+ * @param given - Flags of the member.
+ * @returns The member's exit code, as a shell would give it.
  */
-export async function start(given) {
+export async function start(given: string[]): Promise<number> {
   const { ETCD_DATA_DIR, QUORATE_DATA_DIR } = process.env;
   const isPlaced = given.some((argument) => /^--?(data-dir|config-file|v)(=|$)/.test(argument));
   const place = isPlaced || ETCD_DATA_DIR || QUORATE_DATA_DIR ? [] : ["--data-dir=.quorate"];
   const isVerbose =
     given.some((argument) => /^--?log-(level|format)(=|$)/.test(argument)) ||
     Object.keys(process.env).some((name) => /^(ETCD|QUORATE)_LOG_(LEVEL|FORMAT)$/.test(name));
-  const member = launch("packages/server/bin/quorate.js", [...place, ...given], {}, "pipe");
+  const member = launch("dist/bin/quorate.js", [...place, ...given], {}, "pipe");
 
-  /** @type {Companion[] | undefined} */
-  let companions;
-  /** @type {Promise<unknown> | undefined} */
-  let stopped;
+  let companions: Companion[] | undefined;
+  let stopped: Promise<unknown> | undefined;
   const stopCompanions = () =>
     (stopped ??= Promise.all((companions ?? []).map((companion) => companion.stop())));
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) {
@@ -41,8 +40,8 @@ export async function start(given) {
   }
 
   let directory = "";
-  /** @param {string} line - Of the member's log. */
-  const listen = (line) => {
+  /** @param line - Of the member's log. */
+  const listen = (line: string): void => {
     if (isVerbose || !line.startsWith('{"level":"info"')) console.error(line);
     const [, quoted] = /"settings in force".*"data-dir": ?("(?:[^"\\]|\\.)*")/.exec(line) ?? [];
     if (quoted !== undefined) directory = String(JSON.parse(quoted));
@@ -61,11 +60,10 @@ export async function start(given) {
 /**
  * Gives the settings of the aggregator, as variables. The tests of the documents use them too.
  *
- * @param {string} endpoint - Of the member.
- * @param {string} directory - Of the member's data.
- * @returns {Record<string, string>}
+ * @param endpoint - Of the member.
+ * @param directory - Of the member's data.
  */
-export function aggregatorSettings(endpoint, directory) {
+export function aggregatorSettings(endpoint: string, directory: string): Record<string, string> {
   return {
     QUORATE_AGGREGATOR_ENDPOINTS: endpoint,
     // The default is the host's name, which on a laptop changes with the network.
@@ -80,11 +78,10 @@ export function aggregatorSettings(endpoint, directory) {
 /**
  * Starts the agent and the aggregator.
  *
- * @param {string} endpoint - Of the member.
- * @param {string} directory - Of the member's data.
- * @param {string} logLevel
+ * @param endpoint - Of the member.
+ * @param directory - Of the member's data.
  */
-function startCompanions(endpoint, directory, logLevel) {
+function startCompanions(endpoint: string, directory: string, logLevel: string): Companion[] {
   return [
     startCompanion("agent", {
       QUORATE_AGENT_ENDPOINTS: endpoint,
@@ -98,15 +95,9 @@ function startCompanions(endpoint, directory, logLevel) {
   ];
 }
 
-/**
- * Starts a program beside the member. The others go on if it cannot, as when its port is taken.
- *
- * @param {"agent" | "aggregator"} name
- * @param {Record<string, string>} settings
- * @returns {Companion}
- */
-function startCompanion(name, settings) {
-  const child = launch(`packages/${name}/bin/quorate-${name}.js`, [], settings, "inherit");
+/** Starts a program beside the member. The others go on if it cannot, as when its port is taken. */
+function startCompanion(name: "agent" | "aggregator", settings: Record<string, string>): Companion {
+  const child = launch(`dist/bin/quorate-${name}.js`, [], settings, "inherit");
   const ended = once(child, "exit").then(() => {
     if (!child.killed) console.error(`The ${name} has ended; the rest runs without it.`);
   });
@@ -124,14 +115,16 @@ function startCompanion(name, settings) {
  * Starts a program in a process group of its own. Ctrl-C then reaches only this process, which ends
  * the programs in order.
  *
- * @param {string} path
- * @param {string[]} given
- * @param {Record<string, string>} settings - Variables, which those of the user override.
- * @param {"pipe" | "inherit"} log - Where standard error goes.
- * @returns {ChildProcess}
+ * @param settings - Variables, which those of the user override.
+ * @param log - Where standard error goes.
  */
-function launch(path, given, settings, log) {
-  return spawn(process.execPath, [".scripts/tether.mjs", root + path, ...given], {
+function launch(
+  path: string,
+  given: string[],
+  settings: Record<string, string>,
+  log: "pipe" | "inherit",
+): ChildProcess {
+  return spawn(process.execPath, [".scripts/tether.js", root + path, ...given], {
     cwd: root,
     env: { ...settings, ...process.env },
     stdio: ["inherit", "inherit", log, "pipe"],
@@ -139,8 +132,8 @@ function launch(path, given, settings, log) {
   });
 }
 
-/** @param {string} endpoint - Of the member. */
-function greeting(endpoint) {
+/** @param endpoint - Of the member. */
+function greeting(endpoint: string): string {
   const {
     QUORATE_AGENT_HTTP_ADDRESS: http = "127.0.0.1:8500",
     QUORATE_AGENT_DNS_ADDRESS: dns = "127.0.0.1:8600",

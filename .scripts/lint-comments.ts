@@ -17,13 +17,12 @@ const adjectives = wordSet(`absent ascending borrowed descending empty encoded m
 /** After a comma, these words continue the opening phrase instead of beginning the main clause. */
 const continuations = wordSet("although not such then though when where which who whose");
 
-/** @param {string} text */
-function wordSet(text) {
+function wordSet(text: string): Set<string> {
   return new Set(text.split(/\s+/));
 }
 
-/** @param {string} text - A comment without its markers, on one line. */
-function lacksSubject(text) {
+/** @param text - A comment without its markers, on one line. */
+function lacksSubject(text: string): boolean {
   // Code, links and asides count as one word each, whatever punctuation they contain.
   const plain = text.replace(/`[^`]*`|\{@[^}]*\}|"[^"]*"|\([^)]*\)/g, "x").toLowerCase();
   const [sentence = ""] = plain.split(/[.;:](?: |$)|(?:^| )@/);
@@ -37,29 +36,19 @@ function lacksSubject(text) {
   return !clauses.some((words) => words.length >= 3 && !continuesPhrase(words[0] ?? ""));
 }
 
-/** @param {string} word */
-function continuesPhrase(word) {
+function continuesPhrase(word: string): boolean {
   return connectives.has(word) || continuations.has(word);
 }
 
-/**
- * @typedef {{ type: string; value: string; loc: unknown }} Comment
- * @typedef {{
- *   sourceCode: { getAllComments(): Comment[] };
- *   report(problem: { loc: unknown; message: string }): void;
- * }} Context
- */
+interface Context {
+  readonly sourceCode: { getAllComments(): { type: string; value: string; loc: unknown }[] };
+  report(problem: { loc: unknown; message: string }): void;
+}
 
-/**
- * Makes a rule that reports each comment for which `isWrong` is true.
- *
- * @param {(text: string, isDoc: boolean) => boolean} isWrong
- * @param {string} message
- */
-function rule(isWrong, message) {
+/** Makes a rule that reports each comment for which `isWrong` is true. */
+function rule(isWrong: (text: string, isDoc: boolean) => boolean, message: string): object {
   return {
-    /** @param {Context} context */
-    create: (context) => ({
+    create: (context: Context) => ({
       Program() {
         for (const { type, value, loc } of context.sourceCode.getAllComments()) {
           const text = value.replace(/(^|\s*\n)\s*\*?\s*/g, " ").trim();

@@ -1,13 +1,29 @@
-// The commands of package.json: `node .scripts/dev.mjs test packages/wal`. Any Node can read this
-// file, so that one that is too old gets a sentence in place of a syntax error.
-import { spawn, spawnSync } from "child_process";
-import { statSync } from "fs";
-import { fileURLToPath } from "url";
-import { requireNode } from "./launch.js";
+// The commands of package.json: `node .scripts/dev.js test packages/wal`.
+import { spawn } from "node:child_process";
+import { statSync } from "node:fs";
+import { fileURLToPath } from "node:url";
 
 const root = fileURLToPath(new URL("../", import.meta.url));
 const modules = "node_modules";
 const compiler = `${modules}/typescript/bin/tsc`;
+/** Where Node keeps the sources without their types, and compiled. Child processes inherit it. */
+const compileCache = { NODE_COMPILE_CACHE: `${root}.cache/compiled` };
+
+const scenarios: Record<string, string> = {
+  "bad-day": "test/bad-day/main.ts",
+  "ordinary-days": "test/bad-day/ordinary/main.ts",
+  "metric-days": "test/agreement/main.ts",
+  soak: "test/soak/main.ts",
+  kubelet: "test/kubelet/main.ts",
+};
+
+/** The parts of `npm run check`, with the arguments for Node of each step. */
+const checks: Record<string, string[][]> = {
+  format: [[`${modules}/oxfmt/bin/oxfmt`, "--check"]],
+  types: [[compiler], [compiler, "-p", "packages/console/src/page"]],
+  lint: [[`${modules}/oxlint/bin/oxlint`]],
+  unused: [[`${modules}/knip/bin/knip.js`, "--no-progress", "--no-config-hints"]],
+};
 
 /**
  * Environment for tests. More certificates cost each of their many processes a tenth of a second,
@@ -22,28 +38,19 @@ for (const name of Object.keys(testEnvironment)) {
     delete testEnvironment[name];
 }
 
-/** @type {Record<string, (given: string[]) => Promise<unknown>>} */
-const commands = {
+const commands: Record<string, (given: string[]) => Promise<unknown>> = {
   start: async (given) => {
     await build();
-    const { start } = await import("./start.mjs");
+    const { start } = await import("./start.ts");
     process.exit(await start(given));
   },
-  test: (given) => test(["logic", "smoke"], given),
-  "test:integration": (given) => test(["integration"], given),
-  "test:schedules": (given) => test(["schedules"], given),
-  "test:work": (given) => test(["work"], given),
-  "test:interop": (given) => test(["interop"], given),
-  "test:changed": (given) => test("affected", given),
-  "test:nightly": (given) => test(["nightly"], given),
-  "test:release": (given) => test(["release"], given),
-  "test:kubelet": (given) => program("test/kubelet/main.ts", given),
+  test,
   demo: (given) =>
     given[0] === "metrics"
       ? program("examples/metrics.ts", given.slice(1))
       : program("examples/demo.ts", given),
   bench: async (given) => {
-    const { buildEtcd } = await import("./etcd.mjs");
+    const { buildEtcd } = await import("./etcd.ts");
     const isAlone =
       /(^| )(--vs[= ]none|--help|--list|--group[= ]fleet|--group[= ](discovery|aggregator|replicas|console)( --quick)?$)/.test(
         given.join(" "),
@@ -52,12 +59,11 @@ const commands = {
     if (etcd !== undefined) process.env["ETCD_BINARY"] = etcd;
     await program("test/bench/main.ts", given);
   },
-  sim: (given) => program("test/simulation/main.ts", given),
-  mutants: (given) => program("test/simulation/mutants/main.ts", given),
-  soak: (given) => program("test/soak/main.ts", given),
-  "bad-day": (given) => program("test/bad-day/main.ts", given),
-  "ordinary-days": (given) => program("test/bad-day/ordinary/main.ts", given),
-  "metric-days": (given) => program("test/agreement/main.ts", given),
+  sim: (given) =>
+    given[0] === "mutants"
+      ? program("test/simulation/mutants/main.ts", given.slice(1))
+      : program("test/simulation/main.ts", given),
+  scenario: ([name = "", ...given]) => program(choose(scenarios, name, "play"), given),
   build: () => build(),
   release: async (given) => {
     await install();
@@ -75,78 +81,55 @@ const commands = {
     await install();
     await node([`${modules}/oxfmt/bin/oxfmt`]);
   },
-  lint: async () => {
+  check: async (given) => {
+    const names = given.length > 0 ? given : Object.keys(checks);
+    const steps = names.flatMap((name) => choose(checks, name, "check"));
     await install();
-    await node([`${modules}/oxfmt/bin/oxfmt`, "--check"]);
-    await node([`${modules}/oxlint/bin/oxlint`]);
-    await node([`${modules}/knip/bin/knip.js`, "--no-progress", "--no-config-hints"]);
-  },
-  types: async () => {
-    await install();
-    await node([compiler]);
-    await node([compiler, "-p", "packages/console/src/page"]);
+    for (const step of steps) await node(step);
   },
 };
 
-requireNode();
 endWithParent();
 const [name = "", ...given] = process.argv.slice(2);
-const command = commands[name];
-if (command === undefined)
-  fail(`Cannot run "${name}": expected ${Object.keys(commands).join(", ")}.`);
-command(given).catch((error) => {
-  fail(error instanceof Error && error.stack ? error.stack : String(error));
-});
+await choose(commands, name, "run")(given);
 
-/**
- * Runs the tests of some tiers, or those that a change can affect.
- *
- * @param {import("./test/tiers.mjs").TierName[] | "affected"} tiers
- * @param {string[]} given - Parts of paths or a range of commits, and options.
- */
-async function test(tiers, given) {
-  const parts = given.filter((argument) => !argument.startsWith("-"));
-  const options = given.filter((argument) => argument.startsWith("-"));
-  if (tiers === "affected" && parts.length > 1)
-    fail(`Cannot test "${parts.join(" ")}": expected one range of commits, such as main...HEAD.`);
-  await install();
-  const { chooseAffectedFiles, chooseFiles, runTests } = await import("./test/main.mjs");
-  const { startsPrograms } = await import("./test/tiers.mjs");
-  const paths =
-    tiers === "affected" ? chooseAffectedFiles(parts[0], fail) : chooseFiles(tiers, parts, fail);
-  if (options.includes("--list")) return console.log(paths.join("\n"));
-  if (paths.length === 0) return;
-  // Without root the script only says what is missing. A contributor's other tests run all the
-  // same.
-  const isInterop = (/** @type {string} */ path) => path.includes("/interop/");
-  const hasPeers =
-    !paths.some(isInterop) ||
-    spawnSync("bash", [".scripts/install-interop.sh"], { cwd: root, stdio: "inherit" }).status ===
-      0;
-  if (!hasPeers && paths.every(isInterop)) process.exit(1);
-  const chosen = hasPeers ? paths : paths.filter((path) => !isInterop(path));
-  if (chosen.some(startsPrograms)) await build();
-  if (!(await runTests(chosen, options, testEnvironment))) process.exitCode = 1;
-  if (!hasPeers) console.error(`Not run: ${paths.length - chosen.length} affected interop files.`);
+function choose<Choice>(choices: Record<string, Choice>, name: string, verb: string): Choice {
+  return (
+    choices[name] ?? fail(`Cannot ${verb} "${name}": expected ${Object.keys(choices).join(", ")}.`)
+  );
 }
 
-/**
- * @param {string} path - Of a program in TypeScript.
- * @param {string[]} given
- */
-async function program(path, given) {
+/** @param given - Tiers, parts of paths, and options. */
+async function test(given: string[]): Promise<void> {
+  const { chooseFiles, startsPrograms, tierOf } = await import("./test/tiers.ts");
+  const { runTests } = await import("./test/run.ts");
+  const words = given.filter((argument) => !argument.startsWith("-"));
+  const options = given.filter((argument) => argument.startsWith("-"));
+  const paths = chooseFiles(words, fail);
+  if (options.includes("--list")) return console.log(paths.join("\n"));
+  await install();
+  // Without root the script only says what is missing.
+  if (paths.some((path) => tierOf(path) === "interop"))
+    await run("bash", [".scripts/install-interop.sh"]);
+  if (paths.some(startsPrograms)) await build();
+  if (!(await runTests(paths, options, { ...compileCache, ...testEnvironment })))
+    process.exitCode = 1;
+}
+
+/** @param path - Of a program in TypeScript. */
+async function program(path: string, given: string[]): Promise<void> {
   await (path.startsWith("test/simulation/") ? install() : build());
-  await node([path, ...given]);
+  await run(process.execPath, [path, ...given], { ...compileCache, ...process.env });
 }
 
 /** Installs what the lock file names where that has changed, and makes dist. */
-async function build() {
+async function build(): Promise<void> {
   await install();
   // In a process of its own, whose memory does not stay for as long as the programs.
   await node([".scripts/build.ts"]);
 }
 
-async function install() {
+async function install(): Promise<void> {
   const [lock, installed] = ["package-lock.json", `${modules}/.package-lock.json`].map((path) =>
     statSync(root + path, { throwIfNoEntry: false }),
   );
@@ -157,23 +140,15 @@ async function install() {
   await run("npm", ["ci", "--global=false", "--install-links=false", "--include=dev", ...options]);
 }
 
-/** @param {string[]} given */
-function node(given) {
+function node(given: string[]): Promise<void> {
   return run(process.execPath, given);
 }
 
-/**
- * Runs a program on this terminal. Where it fails, this process ends as it did.
- *
- * @param {string} command
- * @param {string[]} given
- * @returns {Promise<void>}
- */
-function run(command, given) {
+/** Runs a program on this terminal. Where it fails, this process ends as it did. */
+function run(command: string, given: string[], env = process.env): Promise<void> {
   return new Promise((resolve) => {
-    const child = spawn(command, given, { cwd: root, stdio: "inherit" });
-    /** @param {NodeJS.Signals} signal */
-    const forward = (signal) => child.kill(signal);
+    const child = spawn(command, given, { cwd: root, env, stdio: "inherit" });
+    const forward = (signal: NodeJS.Signals): boolean => child.kill(signal);
     // A terminal sends its interrupt to the child as well: it ends both.
     const signals = process.stdin.isTTY ? ["SIGTERM", "SIGHUP"] : ["SIGTERM", "SIGHUP", "SIGINT"];
     for (const signal of signals) process.on(signal, forward);
@@ -192,7 +167,7 @@ function run(command, given) {
  * further. So package.json has the shell replace itself for `start`. This covers the other
  * commands, and an npm that is killed.
  */
-function endWithParent() {
+function endWithParent(): void {
   if (process.env["npm_lifecycle_event"] === undefined) return;
   const parent = process.ppid;
   const timer = setInterval(() => {
@@ -202,11 +177,7 @@ function endWithParent() {
   }, 200).unref();
 }
 
-/**
- * @param {string} sentence
- * @returns {never}
- */
-function fail(sentence) {
+function fail(sentence: string): never {
   console.error(sentence);
   process.exit(1);
 }
