@@ -4,10 +4,8 @@ export {
   messageDepthMax,
   Reader,
   readUtf8,
-  utf8Size,
   varintSize as uint32Size,
   WireType,
-  writeUtf8,
 } from "@quorate/encoding";
 export { type AcceptedStore, acceptedStoreKey } from "./accepted-store.ts";
 export { catalogParts, deputyCount, maxGrantedLeases, maxProbeLeases } from "./catalog-parts.ts";

@@ -1,12 +1,4 @@
-import {
-  allocate,
-  varint64Size,
-  varintSize,
-  writeVarint,
-  writeVarint64,
-  utf8Size,
-  writeUtf8,
-} from "@quorate/encoding";
+import { allocate, varint64Size, varintSize, writeVarint, writeVarint64 } from "@quorate/encoding";
 
 const int64Min = -(2n ** 63n);
 const int64Max = 2n ** 63n - 1n;
@@ -89,8 +81,8 @@ export class Writer {
 
   /** Writes a length and `value` in UTF-8. */
   string(value: string): void {
-    this.uint32(utf8Size(value));
-    this.offset = writeUtf8(value, this.bytes, this.offset);
+    this.uint32(Buffer.byteLength(value));
+    this.offset += Buffer.prototype.write.call(this.bytes, value, this.offset);
   }
 
   /** Writes the length of the next nested message. */
@@ -180,7 +172,7 @@ export function bytesSize(length: number): number {
 
 /** Counts the bytes of a length and `value` in UTF-8. */
 export function stringSize(value: string): number {
-  return bytesSize(utf8Size(value));
+  return bytesSize(Buffer.byteLength(value));
 }
 
 function outOfRange(value: number | bigint, wanted: string): RangeError {

@@ -10,9 +10,8 @@ import {
   encodeResponseHeader,
   Reader,
   readUtf8,
-  utf8Size,
+  stringSize,
   Writer,
-  writeUtf8,
 } from "../src/index.ts";
 
 const stored = ["a", "b", "c"].map((key, index) =>
@@ -57,12 +56,13 @@ test("Reader reads a part of an array and nothing behind it", () => {
   assert.equal(new Reader(Uint8Array.of(0xff, 0x85, 0x01, 0x01), 1, 3).uint32(), 133);
 });
 
-test("writeUtf8 gives what TextEncoder gives, also for lone surrogates", () => {
+test("Writer.string gives what TextEncoder gives, also for lone surrogates", () => {
   const texts = ["", "plain", "é€😀", "\ud800", "\udc00\ud800", "a\ud83dz", "\ud83d\ud83d\ude00"];
   for (const text of texts) {
-    const bytes = new Uint8Array(utf8Size(text));
-    assert.equal(writeUtf8(text, bytes, 0), bytes.length);
-    assert.deepEqual(bytes, new TextEncoder().encode(text));
+    const writer = new Writer(stringSize(text));
+    writer.string(text);
+    const bytes = new TextEncoder().encode(text);
+    assert.deepEqual(writer.finish(), Uint8Array.of(bytes.length, ...bytes));
   }
 });
 

@@ -7,5 +7,5 @@ export { type FixedWidthErrors, FixedWidthReader } from "./fixed-width-reader.ts
 export { copiedBytes, FixedWidthWriter, joinChunks } from "./fixed-width-writer.ts";
 export { nearestName } from "./nearest-name.ts";
 export { emptyBytes, messageDepthMax, Reader, readUtf8, WireType } from "./protobuf-reader.ts";
-export { compareUtf8, parseUtf8, utf8Size, writeUtf8 } from "./utf8.ts";
+export { compareUtf8, decodeUtf8, encodingOf, parseUtf8 } from "./utf8.ts";
 export { varint64Size, varintSize, writeVarint, writeVarint64 } from "./varint.ts";

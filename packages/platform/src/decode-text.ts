@@ -1,3 +1,5 @@
+import { encodingOf } from "@quorate/encoding";
+
 /** A text file as people and their editors save it, or the line at which it is none. */
 export type DecodedText = { readonly text: string } | { readonly wrongLine: number };
 
@@ -21,12 +23,4 @@ export function decodeSecret(bytes: Uint8Array): string {
 
 function decodeUnicode(bytes: Uint8Array): string {
   return new TextDecoder(encodingOf(bytes)).decode(bytes);
-}
-
-/** The encoding of a text that begins with these bytes, with or without a byte order mark. */
-export function encodingOf(bytes: Uint8Array): "utf-8" | "utf-16le" | "utf-16be" {
-  const [first, second] = bytes;
-  const isLittle = (first === 0xff && second === 0xfe) || (first !== 0 && second === 0);
-  const isBig = (first === 0xfe && second === 0xff) || (first === 0 && second !== 0);
-  return isLittle ? "utf-16le" : isBig ? "utf-16be" : "utf-8";
 }

@@ -1,5 +1,6 @@
+export { encodingOf } from "@quorate/encoding";
 export type { Clock, Timer, Timers } from "./clock.ts";
-export { decodeSecret, decodeText, encodingOf } from "./decode-text.ts";
+export { decodeSecret, decodeText } from "./decode-text.ts";
 export { parseDuration } from "./duration.ts";
 export { escapeControls } from "./escape-controls.ts";
 export { FailureLog } from "./failure-log.ts";

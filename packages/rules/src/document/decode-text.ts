@@ -1,4 +1,4 @@
-import { decodeUtf8 } from "../stored/utf8.ts";
+import { decodeUtf8, encodingOf } from "@quorate/encoding";
 
 /**
  * Decodes a file as editors and shells save it: UTF-8, or UTF-16 as Windows PowerShell writes it,
@@ -7,16 +7,10 @@ import { decodeUtf8 } from "../stored/utf8.ts";
  * @returns Undefined if it is neither.
  */
 export function decodeText(bytes: Uint8Array): string | undefined {
-  const [first, second] = bytes;
-  const isLittle = (first === 0xff && second === 0xfe) || (first !== 0 && second === 0);
-  const isBig = (first === 0xfe && second === 0xff) || (first === 0 && second !== 0);
-  if (!isLittle && !isBig) return decodeUtf8(bytes);
-  let text = "";
-  for (let at = 0; at + 1 < bytes.length; at += 2) {
-    const [a = 0, b = 0] = bytes.subarray(at, at + 2);
-    text += String.fromCharCode(isLittle ? a | (b << 8) : (a << 8) | b);
-  }
-  return text;
+  const encoding = encodingOf(bytes);
+  if (encoding === "utf-8") return decodeUtf8(bytes);
+  const units = Buffer.from(bytes.subarray(0, bytes.length & ~1));
+  return (encoding === "utf-16be" ? units.swap16() : units).toString("utf16le");
 }
 
 /** Finds the first line, from 1, that holds other bytes than UTF-8. */

@@ -1,5 +1,3 @@
-import { decodeLatin1, encodeUtf8 } from "../stored/utf8.ts";
-
 /**
  * The UTF-8 form of a text as a string with one character for each byte: `ü` gives `Ã¼`.
  *
@@ -7,7 +5,7 @@ import { decodeLatin1, encodeUtf8 } from "../stored/utf8.ts";
  * same code compares both.
  */
 export function toByteString(text: string): string {
-  return isAscii.test(text) ? text : decodeLatin1(encodeUtf8(text));
+  return isAscii.test(text) ? text : Buffer.from(text).toString("latin1");
 }
 
 const isAscii = /^[\0-\x7f]*$/;

@@ -13,9 +13,9 @@
  *
  * a gets a stage at 15:00 that is tombstoned, b begins with one at 15:00.
  */
+import { isDeepStrictEqual } from "node:util";
 import { compareUtf8 } from "@quorate/encoding";
 import { sortAggregationTypes } from "../text/aggregation-type.ts";
-import { isEqual } from "./is-equal.ts";
 import {
   defaultPipeline,
   type AppliedOp,
@@ -154,7 +154,7 @@ function laterStage(stages: readonly Stage[], next: Stage, instant: number): Sta
   const isChange =
     last !== undefined &&
     next.fromMillis <= last.fromMillis &&
-    !isEqual(last.pipelines, next.pipelines);
+    !isDeepStrictEqual(last.pipelines, next.pipelines);
   return isChange ? { ...next, fromMillis: instant } : next;
 }
 
@@ -191,8 +191,8 @@ function isRepeat(a: AppliedPipeline, b: AppliedPipeline): boolean {
       a.inputType === b.inputType &&
       a.latenessMillis === b.latenessMillis &&
       a.keepsTotal === b.keepsTotal &&
-      isEqual(a.aggregations, b.aggregations) &&
-      isEqual(a.storagePolicies, b.storagePolicies) &&
-      isEqual(a.ops, b.ops))
+      isDeepStrictEqual(a.aggregations, b.aggregations) &&
+      isDeepStrictEqual(a.storagePolicies, b.storagePolicies) &&
+      isDeepStrictEqual(a.ops, b.ops))
   );
 }

@@ -1,6 +1,5 @@
-import { DecodeError, Reader, WireType } from "@quorate/encoding";
+import { DecodeError, decodeUtf8, Reader, WireType } from "@quorate/encoding";
 import { StoredFormError } from "./stored-form-error.ts";
-import { decodeLatin1, decodeUtf8 } from "./utf8.ts";
 
 /** A number, or the bytes of a text, of a message or of several numbers. */
 type Value = bigint | Uint8Array;
@@ -58,7 +57,7 @@ export class MessageReader {
       const text = decodeUtf8(bytes);
       if (text !== undefined) return text;
       this.#unsupported.push(`${this.place}: field ${number} is not UTF-8`);
-      return decodeLatin1(bytes);
+      return Buffer.from(bytes).toString("latin1");
     });
   }
 

@@ -1,5 +1,3 @@
-import { encodeUtf8 } from "./utf8.ts";
-
 /**
  * Writes one protobuf message. As M3 does it, fields come in the order of their numbers, which is
  * up to the caller, and those of zero or without text are left out.
@@ -23,7 +21,7 @@ export class MessageWriter {
   }
 
   texts(number: number, values: readonly string[]): this {
-    for (const value of values) this.#field(number, encodeUtf8(value));
+    for (const value of values) this.#field(number, Buffer.from(value));
     return this;
   }
 

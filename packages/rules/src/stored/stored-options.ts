@@ -17,6 +17,7 @@
  * Budgets are under `budgets`, in the same form. A release that does not know that key uses the
  * rules, and refuses to change them.
  */
+import { decodeUtf8 } from "@quorate/encoding";
 import { ObjectReader } from "../document/object-reader.ts";
 import { plainRuleOptions, readOptions } from "../document/rule-options.ts";
 import { type Tree } from "../document/tree.ts";
@@ -36,7 +37,6 @@ import {
   storedBudgets,
 } from "./stored-aggregations.ts";
 import { StoredFormError } from "./stored-form-error.ts";
-import { decodeUtf8, encodeUtf8 } from "./utf8.ts";
 
 const format = 1;
 
@@ -59,7 +59,9 @@ export function encodeRuleOptions(ruleSet: RuleSet): Uint8Array | undefined {
     .filter(([, options]) => Object.keys(options).length > 0);
   if (entries.length === 0 && (rules ?? budgets) === undefined) return undefined;
   const root = { format, versions: Object.fromEntries(entries), rules, budgets };
-  return encodeUtf8(JSON.stringify(keepTotal.length > 0 ? { ...root, keepTotal } : root));
+  return new TextEncoder().encode(
+    JSON.stringify(keepTotal.length > 0 ? { ...root, keepTotal } : root),
+  );
 }
 
 /**
