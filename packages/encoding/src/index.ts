@@ -2,6 +2,7 @@ export { allocate } from "./allocate.ts";
 export { assert, AssertionError, assertNever } from "./assert.ts";
 export { crc32c } from "./crc32c.ts";
 export { DecodeError } from "./decode-error.ts";
+export { durationUnits, splitDuration } from "./duration.ts";
 export { FingerprintSet } from "./fingerprint-set.ts";
 export { type FixedWidthErrors, FixedWidthReader } from "./fixed-width-reader.ts";
 export { copiedBytes, FixedWidthWriter, joinChunks } from "./fixed-width-writer.ts";

@@ -1,32 +1,7 @@
+import { durationUnits, splitDuration } from "@quorate/encoding";
 import { RuleTextError } from "./rule-text-error.ts";
 
-const microsecond = 1_000n;
-const millisecond = 1_000n * microsecond;
-const second = 1_000n * millisecond;
-const minute = 60n * second;
-const hour = 60n * minute;
-const day = 24n * hour;
-
-/** Largest first. A month is 30 days and a year 365, as M3 has them. */
-const units: ReadonlyMap<string, bigint> = new Map([
-  ["y", 365n * day],
-  ["mon", 30n * day],
-  ["w", 7n * day],
-  ["d", day],
-  ["h", hour],
-  ["m", minute],
-  ["s", second],
-  ["ms", millisecond],
-  ["us", microsecond],
-  ["ns", 1n],
-]);
-
-const otherNames: ReadonlyMap<string, string> = new Map([
-  ["min", "m"],
-  ["µs", "us"],
-  ["μs", "us"],
-]);
-
+const millisecond = 1_000_000n;
 const maxLength = 100;
 
 /** The longest that M3 can store: 64 bits with sign, some 292 years. */
@@ -39,22 +14,19 @@ const nanosMax = 2n ** 63n - 1n;
  */
 export function parseDuration(text: string): bigint {
   if (text.length > maxLength) throw failure(text, `it is longer than ${maxLength} characters`);
-  const part = /(\d+)(?:\.(\d+))?([a-zµμ]*)/y;
+  const parts = splitDuration(text);
+  if (typeof parts === "string") throw failure(text, parts);
   let nanos = 0n;
-  do {
-    const [whole, digits = "", decimals = "", name = ""] = part.exec(text) ?? [];
-    if (whole === undefined)
-      throw failure(text, "expected a number and a unit, such as 90s or 1h30m");
-    const unit = units.get(otherNames.get(name) ?? name);
-    if (unit === undefined) {
-      const problem = name === "" ? "it has no unit" : `"${name}" is not a unit`;
-      throw failure(text, `${problem}; units are ${[...units.keys()].reverse().join(", ")}`);
-    }
-    const scaled = BigInt(digits + decimals) * unit;
-    const scale = 10n ** BigInt(decimals.length);
+  for (const { amount, unitNanos } of parts) {
+    const [digits = "", decimals] = amount.split(".");
+    // Flags take `.5s` and `5.s`, as Go does. Rules do not.
+    if (digits === "" || decimals === "")
+      throw failure(text, "expected a number and a unit, such as 90s or 1.5h");
+    const scaled = BigInt(digits + (decimals ?? "")) * unitNanos;
+    const scale = 10n ** BigInt(decimals?.length ?? 0);
     if (scaled % scale !== 0n) throw failure(text, "it is not a whole number of nanoseconds");
     nanos += scaled / scale;
-  } while (part.lastIndex < text.length);
+  }
   if (nanos > nanosMax) throw failure(text, "it is longer than 292 years");
   return nanos;
 }
@@ -62,7 +34,7 @@ export function parseDuration(text: string): bigint {
 /** Prints nanoseconds in the largest unit that divides them: `90s`, `40d`, and `2w` for 14 days. */
 export function formatDuration(nanos: bigint): string {
   if (nanos === 0n) return "0s";
-  for (const [name, unit] of units) {
+  for (const [name, unit] of durationUnits) {
     if (nanos % unit === 0n) return `${nanos / unit}${name}`;
   }
   return `${nanos}ns`;
