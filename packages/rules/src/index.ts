@@ -70,13 +70,7 @@ export { type FilterClause, parseFilter } from "./filter/tag-filter.ts";
 export { CandidateIndex } from "./match/candidate-index.ts";
 export { CompiledRules, type MatchingRule } from "./match/compiled-rules.ts";
 export type { ExplainedRule, Explanation } from "./match/explain.ts";
-export {
-  explanationJson,
-  type MatchJson,
-  matchJson,
-  stageJson,
-  type StageJson,
-} from "./match/match-json.ts";
+export { type MatchJson, matchJson, stageJson, type StageJson } from "./match/match-json.ts";
 export {
   type AppliedOp,
   type AppliedPipeline,

@@ -3,7 +3,6 @@ import { test } from "node:test";
 
 import {
   CompiledRules,
-  explanationJson,
   parseMetric,
   type MappingRule,
   type RollupRule,
@@ -74,12 +73,8 @@ test("CompiledRules.explain says of a rule that is asked for all that fails", ()
   ]);
 });
 
-test("explanationJson holds the match and its reasons", () => {
-  const question = { metric, namespace: "default", timeMillis: 10_000_000, version: 7 };
-  const json = explanationJson(question, rules.explain(metric, question.timeMillis));
-  assert.deepEqual(JSON.parse(JSON.stringify(json)), json);
-  assert.equal(json.version, 7);
-  assert.deepEqual(json.rules[0]?.clauses, [
+test("CompiledRules.explain gives each clause with its value", () => {
+  assert.deepEqual(rules.explain(metric, 10_000_000).rules[0]?.clauses, [
     { tag: "name", pattern: "http_*", value: "http_requests", holds: true },
     { tag: "region", pattern: "us-*", value: "eu-west", holds: false },
   ]);

@@ -72,7 +72,7 @@ export class DescriptorSink implements LogSink {
 }
 
 /** Writes to a Node stream; `descriptor` is the one behind it, for last words. */
-export class StreamSink implements LogSink {
+class StreamSink implements LogSink {
   readonly #stream: Writable;
   readonly #descriptor: number | undefined;
 

@@ -13,7 +13,7 @@ export function isReplicaLabel(
 }
 
 /** The rule's `replicaLabel`, then those of {@link usualReplicaLabels} that its `by` lacks. */
-export function replicaLabelsOf(aggregate: Aggregate): readonly string[] {
+function replicaLabelsOf(aggregate: Aggregate): readonly string[] {
   const own = aggregate.replicaLabel === undefined ? [] : [aggregate.replicaLabel];
   const all = new Set([...own, ...usualReplicaLabels]);
   return [...all].filter((label) => isReplicaLabel(aggregate, label));

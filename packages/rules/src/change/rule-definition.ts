@@ -72,13 +72,13 @@ export function aggregationDefinition(
 }
 
 /** Takes what a mapping rule says out of one of its versions. */
-export function mappingDefinition(snapshot: MappingSnapshot, id?: string): MappingDefinition {
+function mappingDefinition(snapshot: MappingSnapshot, id?: string): MappingDefinition {
   const { aggregations, storagePolicies, dropPolicy } = snapshot;
   return { ...ruleDefinition(snapshot, id), aggregations, storagePolicies, dropPolicy };
 }
 
 /** Takes what a rollup rule says out of one of its versions. */
-export function rollupDefinition(snapshot: RollupSnapshot, id?: string): RollupDefinition {
+function rollupDefinition(snapshot: RollupSnapshot, id?: string): RollupDefinition {
   const { targets, keepOriginal } = snapshot;
   return { ...ruleDefinition(snapshot, id), targets, keepOriginal };
 }

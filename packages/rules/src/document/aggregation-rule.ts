@@ -87,7 +87,7 @@ export function plainAggregationRule(
 }
 
 /** What a rule is called if it has no name. It stays the same when the labels of a sum change. */
-export function defaultRuleName(filter: string, { record }: Pick<Aggregate, "record">): string {
+function defaultRuleName(filter: string, { record }: Pick<Aggregate, "record">): string {
   if (record === sameName) return filter;
   return record.includes("${") ? `${filter} as ${record}` : record;
 }
@@ -103,7 +103,7 @@ export function conventionalName({
 }
 
 /** Reads `sum` or `quantiles(0.5, 0.99)`. @throws {@link RuleTextError} */
-export function parseOutput(text: string): AggregateOutput {
+function parseOutput(text: string): AggregateOutput {
   const names = [...operators, ...streamOutputs];
   const type = names.find((name) => name === text.toLowerCase());
   if (type !== undefined) return { type };
@@ -135,7 +135,7 @@ export function formatOutput(output: AggregateOutput): string {
 }
 
 /** Reads `values`, `samples` or `rate(5m)`. @throws {@link RuleTextError} */
-export function parseQuantity(text: string): Quantity {
+function parseQuantity(text: string): Quantity {
   if (text === "values" || text === "samples") return { type: text };
   const [, name, range = ""] = /^(\w+)[([](.*)[)\]]$/.exec(text) ?? [];
   const type = rangeFunctions.find((each) => each === name);

@@ -1,6 +1,5 @@
 import type { Metric } from "../metric/metric.ts";
 import { formatStoragePolicy } from "../text/storage-policy.ts";
-import type { Explanation } from "./explain.ts";
 import {
   applyDropPolicies,
   type AppliedOp,
@@ -79,47 +78,6 @@ export function matchJson(question: MatchQuestion, result: MatchResult): MatchJs
     drop_result: drop.result,
     keep_original: result.keepOriginal,
     expires_ms: result.expiresMillis ?? null,
-  };
-}
-
-/** A match and its reasons as one JSON object. */
-export interface ExplanationJson extends MatchJson {
-  readonly rules: readonly ExplainedRuleJson[];
-}
-
-/** Part of an {@link ExplanationJson}; see `ExplainedRule`. */
-export interface ExplainedRuleJson {
-  readonly kind: "mapping" | "rollup";
-  readonly uuid: string;
-  readonly name: string;
-  readonly filter: string;
-  readonly from_ms: number;
-  readonly state: "live" | "tombstoned" | "future";
-  readonly outcome: "matches" | "almost" | "differs";
-  readonly clauses: readonly {
-    readonly tag: string;
-    readonly pattern: string;
-    /** The tag's value; null if the metric has no such tag. */
-    readonly value: string | null;
-    readonly holds: boolean;
-  }[];
-  readonly pipelines: readonly PipelineJson[];
-  readonly new_ids: readonly string[];
-  readonly reasons: readonly string[];
-}
-
-/** Turns an explanation into plain data for `JSON.stringify`. */
-export function explanationJson(question: MatchQuestion, found: Explanation): ExplanationJson {
-  return {
-    ...matchJson(question, found.result),
-    rules: found.rules.map(({ fromMillis, newIds, clauses, pipelines, reasons, ...rule }) => ({
-      ...rule,
-      from_ms: fromMillis,
-      clauses: clauses.map((clause) => ({ ...clause, value: clause.value ?? null })),
-      pipelines: pipelines.map(pipelineJson),
-      new_ids: newIds,
-      reasons,
-    })),
   };
 }
 
