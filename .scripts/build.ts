@@ -1,4 +1,5 @@
 // Makes dist, the package quorate: the five programs, the libraries and the console's page.
+// With --types it adds the libraries' declarations, which take as long again and only a pack needs.
 import { spawnSync } from "node:child_process";
 import {
   existsSync,
@@ -12,6 +13,7 @@ import {
 import { dirname, join } from "node:path";
 import { build, type BuildOptions, type Plugin } from "rolldown";
 import manifest from "../package.json" with { type: "json" };
+import { chunksOf, licensesOf } from "./bundles.ts";
 
 const root = join(import.meta.dirname, "..");
 const dist = join(root, "dist");
@@ -24,6 +26,12 @@ const programs = {
   "quorate-aggregator": "packages/aggregator/src/main.ts",
   "quorate-exporter": "packages/exporter/src/main.ts",
   quoratectl: "packages/ctl/src/main.ts",
+};
+
+/** The libraries, with their sources. */
+const libraries = {
+  client: "packages/app/src/with-rule-store.ts",
+  "server-testing": "packages/server/src/testing/test-cluster.ts",
 };
 
 /** Writes the commit into the version. An archive of git has it there already. */
@@ -39,8 +47,7 @@ const stamp: Plugin = {
 const forNode: BuildOptions = {
   input: {
     ...programs,
-    client: "packages/client/src/index.ts",
-    "server-testing": "packages/server/src/testing/test-cluster.ts",
+    ...libraries,
     "test-cluster-host": "packages/server/src/testing/host-main.ts",
     "dry-run": "packages/operations/src/dry-run-main.ts",
   },
@@ -59,6 +66,7 @@ const forNode: BuildOptions = {
     ),
   },
   plugins: [stamp],
+  checks: { bundlerTimings: false },
   output: { comments: { jsdoc: false } },
 };
 
@@ -74,12 +82,15 @@ const forBrowsers: BuildOptions = {
   output: { minify: true, chunkFileNames: "console/[name].js" },
 };
 
+const parts = [forNode, forBrowsers];
+if (process.argv.includes("--types"))
+  parts.push((await import("./declarations.ts")).declarationsOf(libraries));
+
 const files = new Map<string, string>();
-const bundles = await build(
-  [forNode, forBrowsers].map((options) => ({ ...options, cwd: root, write: false })),
-);
-for (const file of bundles.flatMap(({ output }) => output))
-  if (file.type === "chunk") files.set(file.fileName, file.code);
+const bundles = await build(parts.map((options) => ({ ...options, cwd: root, write: false })));
+const chunks = chunksOf(bundles);
+for (const { fileName, code } of chunks) files.set(fileName, code);
+files.set("LICENSE", licensesOf(chunks));
 for (const name of ["index.html", "style.css", "icon.svg"])
   files.set(`console/${name}`, read(`${page}/${name}`));
 files.set("bin/launch.js", read(".scripts/launch.js"));
@@ -103,7 +114,7 @@ function replaceDist(files: ReadonlyMap<string, string>): void {
     writeFileSync(`${path}.${process.pid}`, text, { mode: text.startsWith("#!") ? 0o755 : 0o644 });
     renameSync(`${path}.${process.pid}`, path);
   }
-  for (const name of globSync("**/*.js", { cwd: dist }))
+  for (const name of globSync("**/*.{js,ts}", { cwd: dist }))
     if (!files.has(name)) rmSync(join(dist, name), { force: true });
 }
 

@@ -34,11 +34,9 @@ COPY --from=tree / /usr/local/
 RUN apt-get update \
  && apt-get install --yes --no-install-recommends libatomic1 \
  && rm -rf /var/lib/apt/lists/*
-# The links keep commands such as "node /opt/quorate/packages/agent/bin/quorate-agent.js" working.
 RUN useradd --uid 1000 --user-group --create-home node \
  && install -d -m 0700 -o node -g node /var/lib/quorate /var/backups/quorate \
  && mkdir /opt/quorate \
- && ln -s /usr/local/lib/quorate/packages /opt/quorate/packages \
  && ln -s /usr/local/share/quorate /opt/quorate/deploy \
  && ln -s /usr/local/lib/quorate/bin/node /usr/local/bin/node \
  && quorate --version

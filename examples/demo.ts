@@ -5,8 +5,7 @@
  * only slow, as on a busy machine, gets a remark.
  */
 import { setTimeout as sleep } from "node:timers/promises";
-import { connect, type Client } from "@quorate/client";
-import { Registry, type InstanceEvent } from "@quorate/recipes";
+import { type Client, connect, type InstanceEvent, Registry } from "quorate/client";
 import { startShop } from "./living.ts";
 import { freePorts, startMembers } from "./members.ts";
 import { patienceMillis, Program, runDemo, temporaryDirectory } from "./programs.ts";

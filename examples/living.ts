@@ -8,10 +8,15 @@ import { createServer } from "node:http";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
-import type { Client } from "@quorate/client";
-import { Election, Mutex, openSession } from "@quorate/recipes";
-import { RuleStore } from "@quorate/rule-store";
-import { parseRules, planChanges } from "@quorate/rules";
+import {
+  type Client,
+  Election,
+  Mutex,
+  openSession,
+  parseRules,
+  planChanges,
+  RuleStore,
+} from "quorate/client";
 import { freePorts } from "./members.ts";
 import { Program } from "./programs.ts";
 
@@ -68,7 +73,7 @@ export async function startShop(client: Client, directory: string): Promise<() =
   const ports = await freePorts(5);
   const [agent, dns, receiver, ...aggregators] = ports.map((port) => `127.0.0.1:${port}`);
   const start = (name: string, ...flags: readonly string[]): Program => {
-    const path = new URL(`../packages/${name}/bin/quorate-${name}.js`, import.meta.url);
+    const path = new URL(`../dist/bin/quorate-${name}.js`, import.meta.url);
     const store = `--endpoints=${client.endpoints.join(",")}`;
     return new Program(name, [fileURLToPath(path), store, ...flags], {});
   };
@@ -80,7 +85,7 @@ export async function startShop(client: Client, directory: string): Promise<() =
   await once(sink.listen(ports[2], "127.0.0.1").unref(), "listening");
   const file = join(directory, "shop.json");
   await writeFile(file, JSON.stringify(dashboard));
-  const ctl = fileURLToPath(new URL("../packages/ctl/bin/quoratectl.js", import.meta.url));
+  const ctl = fileURLToPath(new URL("../dist/bin/quoratectl.js", import.meta.url));
   const refresh = [
     "rules",
     "readers",

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { Program } from "./programs.ts";
 
-const server = fileURLToPath(new URL("../packages/server/bin/quorate.js", import.meta.url));
+const server = fileURLToPath(new URL("../dist/bin/quorate.js", import.meta.url));
 
 /** One member of the demo. */
 export interface DemoMember {

@@ -8,9 +8,7 @@ import { spawn } from "node:child_process";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { connect } from "@quorate/client";
-import { RuleStore } from "@quorate/rule-store";
-import { parseRules, planChanges } from "@quorate/rules";
+import { connect, parseRules, planChanges, RuleStore } from "quorate/client";
 import { freePorts, startMembers } from "./members.ts";
 import { patienceMillis, Program, runDemo, temporaryDirectory } from "./programs.ts";
 
@@ -98,7 +96,7 @@ async function verify(raw: string, aggregated: string, from: number): Promise<vo
   await writeFile(expressions, JSON.stringify({ title: "Shop", panels }));
   const file = join(directory, "carts.yaml");
   await writeFile(file, cartsRule);
-  const path = fileURLToPath(new URL("../packages/ctl/bin/quoratectl.js", import.meta.url));
+  const path = fileURLToPath(new URL("../dist/bin/quoratectl.js", import.meta.url));
   const flags = { raw, aggregated, file, expressions, from, delay: "3s", "scrape-interval": "1s" };
   const words = [
     "rules",
@@ -129,9 +127,7 @@ function startAggregator(
   url: string,
   storageUrl: string,
 ): void {
-  const path = fileURLToPath(
-    new URL("../packages/aggregator/bin/quorate-aggregator.js", import.meta.url),
-  );
+  const path = fileURLToPath(new URL("../dist/bin/quorate-aggregator.js", import.meta.url));
   const flags = {
     id,
     endpoints: endpoints.join(),

@@ -38,19 +38,19 @@ async function play(): Promise<void> {
   await second.line(/Applied the rules file/);
   const endpoints = `--endpoints=unix:${join(directory, "data/store.sock")}`;
   for (const command of [["aggregator", "status"], ["rules", "history"], ["doctor"]]) {
-    const words = [pathOf("ctl/bin/quoratectl.js"), endpoints, ...command];
+    const words = [pathOf("quoratectl.js"), endpoints, ...command];
     console.log(await new Program("quoratectl", words, {}).output());
   }
   await second.stop();
 }
 
 function pathOf(program: string): string {
-  return fileURLToPath(new URL(`../packages/${program}`, import.meta.url));
+  return fileURLToPath(new URL(`../dist/bin/${program}`, import.meta.url));
 }
 
 function startAggregator(): Program {
   const words = [
-    pathOf("aggregator/bin/quorate-aggregator.js"),
+    pathOf("quorate-aggregator.js"),
     `--rules-file=${rulesFile}`,
     "--remote-write-url=none",
     `--data-dir=${join(directory, "data")}`,

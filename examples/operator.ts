@@ -3,8 +3,7 @@
  *
  *     node examples/operator.ts
  */
-import { connect } from "@quorate/client";
-import { Election, Registry } from "@quorate/recipes";
+import { connect, Election, Registry } from "quorate-client";
 
 const endpoints = (process.env["QUORATE_APP_ENDPOINTS"] ?? "127.0.0.1:2379").split(",");
 const shard = process.env["SHARD"] ?? "shard-7";

@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { test } from "node:test";
-import { stageClient } from "../../.scripts/release/client.mjs";
+import { stageClient } from "../../.scripts/release/client.ts";
 import { startMemberInProcess } from "../support/member-in-process.ts";
 
 test("the package quorate-client is built, and reaches a store without any other package", async () => {

@@ -1,10 +1,12 @@
 /** Spans of real programs, as a collector receives them. */
 import assert from "node:assert/strict";
+import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
 import { OTLPTraceExporter } from "@opentelemetry/exporter-trace-otlp-grpc";
 import { SimpleSpanProcessor, TracerProvider } from "@opentelemetry/sdk-trace";
 import { connect } from "@quorate/client";
+import { ChildProgram } from "../support/child-program.ts";
 import { ClusterProcesses } from "../support/cluster-processes.ts";
 import { until } from "../support/deadline.ts";
 import { assertTraces, pathOf, startCollector } from "../support/traces.ts";
@@ -93,3 +95,29 @@ test("a member samples as its callers say, else at its rate, and sends all spans
 
 test("agents and aggregators trace their requests with the flags of a member", () =>
   assertTraces(join(import.meta.dirname, "../../node_modules/.bin")));
+
+// The bundle has its own copy of @opentelemetry/api.
+test("an SDK that NODE_OPTIONS loads gets an aggregator's spans", async () => {
+  await using store = await ClusterProcesses.start(1);
+  const sdk = `
+    import { trace } from "${import.meta.resolve("@opentelemetry/api")}";
+    import { TracerProvider } from "${import.meta.resolve("@opentelemetry/sdk-trace")}";
+    const processor = { onStart() {}, onEnd: (span) => console.log(span.name) };
+    trace.setGlobalTracerProvider(new TracerProvider({ spanProcessors: [processor] }));`;
+  const file = join(store.directory, "sdk.mjs");
+  await writeFile(file, sdk);
+  await using aggregator = new ChildProgram(
+    join(import.meta.dirname, "../../dist/bin/quorate-aggregator.js"),
+    [
+      `--endpoints=${store.endpoints.join()}`,
+      "--listen-url=http://127.0.0.1:0",
+      "--remote-write-url=none",
+      `--data-dir=${join(store.directory, "aggregator")}`,
+    ],
+    { timeoutMillis: 300_000, environment: { NODE_OPTIONS: `--import=${file}` } },
+  );
+  const [, url] = /"url":"([^"]+)"/.exec(await aggregator.errorOutput(/"serving".*\n/)) ?? [];
+  const body = JSON.stringify({ tags: { __name__: "up" }, timestamp: Date.now() / 1e3, value: 1 });
+  await fetch(`${url}/api/v1/json/write`, { method: "POST", body });
+  await aggregator.output(/POST \/api\/v1\/json\/write/);
+});

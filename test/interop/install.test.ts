@@ -1,54 +1,36 @@
 /** What an installation needs. `test/nightly` installs in every way. */
 import assert from "node:assert/strict";
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { globSync, readFileSync } from "node:fs";
+import { isBuiltin } from "node:module";
+import { join } from "node:path";
 import { test } from "node:test";
-import { fileURLToPath } from "node:url";
+import manifest from "../../package.json" with { type: "json" };
 
-const root = fileURLToPath(new URL("../../", import.meta.url));
+const root = join(import.meta.dirname, "../..");
 
-// The linter checks the sources, but a bundle also requires what the packages in it import.
-test("a package declares everything that its bundle requires", () => {
-  const known = dependenciesOf(root);
-  const bundled = readdirSync(`${root}packages`)
-    .map((name) => `${root}packages/${name}/`)
-    .filter((folder) => existsSync(`${folder}dist/bundle`));
-  assert.notEqual(bundled.length, 0);
-  for (const folder of bundled) {
-    const declared = dependenciesOf(folder);
-    const text = readdirSync(`${folder}dist/bundle`)
-      .filter((name) => /^quorate.*\.cjs$/.test(name))
-      .map((name) => readFileSync(`${folder}dist/bundle/${name}`, "utf8"))
-      .join();
-    const required = text.match(/(?<=\b(?:require|import)\(")(?:@[\w-]+\/)?[\w-]+/g) ?? [];
-    const missing = required.filter((name) => known.includes(name) && !declared.includes(name));
-    assert.deepEqual([...new Set(missing)], [], folder);
-  }
+// The linter checks the sources, but a bundle also imports what the packages in it import.
+test("the package depends on exactly what its bundle imports", () => {
+  const imported = globSync(join(root, "dist/*.js")).flatMap(importsOf).filter(isPackage);
+  const packages = imported.map((each) => /^(@[^/]+\/)?[^/]+/.exec(each)?.[0]);
+  assert.deepEqual(new Set(packages), new Set(Object.keys(manifest.dependencies)));
 });
 
-// Two copies have two of each class, so that an error of one is unexpected to the other.
-test("no bundle has a package both from its sources and compiled", () => {
-  for (const path of [
-    "ctl/dist/bundle/program.js",
-    ...["agent", "aggregator", "server"].map((name) => `${name}/dist/bundle/quorate.cjs`),
-  ]) {
-    const text = readFileSync(`${root}packages/${path}`, "utf8");
-    const packagesFrom = (folder: string) =>
-      new Set(text.match(RegExp(`(?<=^ *// packages/)[\\w-]+(?=/${folder}/)`, "gm")));
-    const sources = packagesFrom("src");
-    const compiled = packagesFrom("dist");
-    assert.ok(sources.size > 0 && compiled.size > 0, path);
-    assert.deepEqual(
-      [...compiled].filter((name) => sources.has(name)),
-      [],
-      path,
-    );
-  }
+test("the examples, the README and the manual import only what a user can install", () => {
+  const libraries = ["quorate-client", "quorate/client", "quorate/server/testing"];
+  const patterns = ["examples/**/*.ts", "README.md", "deploy/manual/*.md"];
+  const files = globSync(patterns, { cwd: root, exclude: ["**/*.test.ts"] });
+  const own = files.flatMap((file) =>
+    importsOf(join(root, file)).filter((each) => /^(@?quorate|\.\.\/)/.test(each)),
+  );
+  assert.deepEqual(new Set(own), new Set(libraries));
 });
 
-function dependenciesOf(folder: string): readonly string[] {
-  const manifest = JSON.parse(readFileSync(`${folder}package.json`, "utf8")) as {
-    readonly dependencies?: object;
-    readonly optionalDependencies?: object;
-  };
-  return Object.keys({ ...manifest.dependencies, ...manifest.optionalDependencies });
+function importsOf(file: string): string[] {
+  const specifier =
+    /(?<=^(?:import|export|\})[^"\n]* from "|^import "|(?:\bimport|require)\(")[^"]+/gm;
+  return readFileSync(file, "utf8").match(specifier) ?? [];
+}
+
+function isPackage(specifier: string): boolean {
+  return !specifier.startsWith(".") && !isBuiltin(specifier);
 }

@@ -4,5 +4,4 @@ import { testInstallation } from "../support/installation.ts";
 for (const scope of ["local", "global"] as const) {
   testInstallation({ manager: "npm", scope, source: "one file" });
   testInstallation({ manager: "pnpm", scope, source: "one file" });
-  testInstallation({ manager: "npm", scope, source: "a file per package" });
 }

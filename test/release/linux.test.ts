@@ -89,24 +89,18 @@ test("init's script starts, rolls back and retires programs under systemd", opti
   assert.ok(log.endsWith("\npassed\n"), log);
 });
 
-test(
-  "the image runs all programs as its own user, also by their former paths",
-  options,
-  async (t) => {
-    const file = released(`quorate-VERSION-linux-${process.arch}.image.tar`);
-    const store = scratchFolder();
-    const own = [`--root=${store}/root`, `--runroot=${store}/run`, "--storage-driver=vfs"];
-    const buildah = (...words: string[]) => run("buildah", [...own, ...words], "/");
-    const container = (await buildah("from", "--quiet", `docker-archive:${file}`)).trim();
-    t.after(() => buildah("rm", container));
-    const inside = (...command: string[]) =>
-      buildah("run", "--isolation=chroot", container, "--", ...command);
-    assert.equal(await inside("id", "-u"), "1000\n");
-    assert.equal(await inside(...(await mainJobCommand())), "1\n");
-    const agent = "/opt/quorate/packages/agent/bin/quorate-agent.js";
-    assert.match(await inside("node", agent, "--version"), /commit/);
-    const entry = ["node", "/opt/quorate/deploy/entrypoint.mjs", "/usr/local/bin/quorate"];
-    assert.match(await inside(...entry, "validate"), /valid/);
-    await inside("node", "--check", "/opt/quorate/deploy/healthcheck.mjs");
-  },
-);
+test("the image runs all programs as its own user", options, async (t) => {
+  const file = released(`quorate-VERSION-linux-${process.arch}.image.tar`);
+  const store = scratchFolder();
+  const own = [`--root=${store}/root`, `--runroot=${store}/run`, "--storage-driver=vfs"];
+  const buildah = (...words: string[]) => run("buildah", [...own, ...words], "/");
+  const container = (await buildah("from", "--quiet", `docker-archive:${file}`)).trim();
+  t.after(() => buildah("rm", container));
+  const inside = (...command: string[]) =>
+    buildah("run", "--isolation=chroot", container, "--", ...command);
+  assert.equal(await inside("id", "-u"), "1000\n");
+  assert.equal(await inside(...(await mainJobCommand())), "1\n");
+  const entry = ["node", "/opt/quorate/deploy/entrypoint.mjs", "/usr/local/bin/quorate"];
+  assert.match(await inside(...entry, "validate"), /valid/);
+  await inside("node", "--check", "/opt/quorate/deploy/healthcheck.mjs");
+});

@@ -31,7 +31,7 @@ const password = "a password";
 const timeoutMillis = 800_000;
 
 function publish(settings: Settings, files: readonly string[] = []): Promise<ProgramEnd> {
-  const script = join(root, ".scripts/release/publish.mjs");
+  const script = join(root, ".scripts/release/publish.ts");
   const environment = { PATH: [binaries || [], process.env["PATH"]].flat().join(":"), ...settings };
   return ChildProgram.run(process.execPath, [script, ...files], { environment, timeoutMillis });
 }

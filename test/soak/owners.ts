@@ -91,7 +91,7 @@ export const owners: Readonly<Record<string, Life>> = {
     const rights = [`--register=${name}`, `--lock=${name}-lock`, `--lead=${name}-leader`];
     await platform.ctl("app", "add", name, `--cluster=${platform.list}`, ...rights);
     const profile = join(platform.directory, "cluster/clients", name);
-    const library = new URL("../../packages/app/dist/index.js", import.meta.url).href;
+    const library = new URL("../../dist/client.js", import.meta.url).href;
     for (const signal of signals) {
       const words = ["--input-type=module", "-e", application, library, profile, name];
       await using child = new ChildProgram(process.execPath, words, { timeoutMillis: waitMillis });

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { Resolver } from "node:dns/promises";
 import {
   existsSync,
+  globSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -26,7 +27,7 @@ export interface Installation {
    * The sources with a git URL install the last commit, `release` what `npm run release` made, the
    * others what is built.
    */
-  readonly source: "git URL" | "a packed git URL" | "release" | "one file" | "a file per package";
+  readonly source: "git URL" | "a packed git URL" | "release" | "one file";
   /** The version of npm to install with. @default the one in the path */
   readonly npm?: string;
 }
@@ -59,14 +60,8 @@ export function testInstallation(way: Installation): void {
       await assertRefusesOldNode(join(commands, command));
     await assertCommands(commands, folder);
     if (scope === "global") return;
-    await assertImports(manager === "npm" ? "@quorate" : "quorate", folder);
-    const owner = source === "a file per package" ? "@quorate" : "quorate";
-    const program = `
-      const cluster = await (await import("${owner}/server/testing")).startTestCluster();
-      console.log(cluster.endpoints.length);
-      await cluster.close();`;
-    const flags = ["--input-type=module", "--eval", program];
-    assert.equal(await run(process.execPath, flags, folder), "1\n");
+    await assertImports(folder);
+    assertOnlyBuiltFiles(join(folder, "node_modules/quorate"));
   });
 }
 
@@ -95,6 +90,10 @@ export async function assertCommands(commands: string, folder: string): Promise<
   const rules = ["rules", "apply", "-f", join(root, "examples/rules/connections.yaml")];
   await run(join(commands, "quoratectl"), [...flags, ...rules], folder);
   assert.match(await (await fetch(`http://${endpoint}/console/api/rules`)).text(), /"default"/);
+  for (const file of ["", "main.js", "style.css"]) {
+    const response = await fetch(`http://${endpoint}/console/${file}`);
+    assert.equal(response.status, 200, `${file}: ${await response.text()}`);
+  }
   await assertAggregates(commands, endpoint, folder);
   await assertDiscovers(commands, endpoint);
 }
@@ -161,8 +160,8 @@ async function pack(source: Installation["source"]): Promise<readonly string[]> 
   if (source === "release") return [released("quorate-VERSION.tgz")];
   const files = mkdtempSync(join(scratch, "packed-"));
   if (source === "one file") await run("npm", ["run", "prepack"], root);
-  const flags = source === "a file per package" ? ["--workspaces"] : [];
-  if (source === "a packed git URL") flags.push("--allow-git=all", ...(await pack("git URL")));
+  const flags =
+    source === "a packed git URL" ? ["--allow-git=all", ...(await pack("git URL"))] : [];
   const folder = source === "a packed git URL" ? files : root;
   await run("npm", ["pack", "--silent", ...flags, "--pack-destination", files], folder);
   return readdirSync(files).map((name) => join(files, name));
@@ -191,19 +190,40 @@ export async function run(
 }
 
 /** A program in TypeScript finds the types and runs, as CommonJS and as an ES module. */
-async function assertImports(scope: string, folder: string): Promise<void> {
+async function assertImports(folder: string): Promise<void> {
   const program = `
-    import { connect } from "${scope}/client";
-    import { Election } from "${scope}/recipes";
-    const client = connect({ endpoints: ["127.0.0.1:1"] });
-    console.log(new Election(client, "jobs").name);
-    client.close();`;
+    import { connect, Election } from "quorate/client";
+    import { startTestCluster } from "quorate/server/testing";
+    void startTestCluster().then(async (cluster) => {
+      const client = connect({ endpoints: cluster.endpoints, defaultDeadlineMillis: 120_000 });
+      await client.put("name", new Election(client, "jobs").name);
+      console.log((await client.get("name"))?.text());
+      // @ts-expect-error: If the declarations led nowhere, the types would be any.
+      const mistake = () => client.put(1, "");
+      client.close();
+      await cluster.close();
+    });`;
   mkdirSync(join(folder, "src"));
   for (const [module, file] of Object.entries({ commonjs: "src/a.ts", nodenext: "src/b.mts" })) {
     writeFileSync(join(folder, file), program);
     await compile(file, module, folder);
     assert.equal(await run(process.execPath, [file.replace(/ts$/, "js")], folder), "jobs\n");
   }
+}
+
+/** The package has no sources or maps, and only the types of its libraries. */
+function assertOnlyBuiltFiles(folder: string): void {
+  const others = globSync("**/*.*", { cwd: folder, exclude: ["node_modules", "dist/**/*.js"] });
+  assert.deepEqual(others.sort(), [
+    "README.md",
+    "dist/client.d.ts",
+    "dist/console/icon.svg",
+    "dist/console/index.html",
+    "dist/console/style.css",
+    "dist/server-testing.d.ts",
+    "package.json",
+  ]);
+  assert.match(readFileSync(join(folder, "dist/LICENSE"), "utf8"), /This package includes yaml/);
 }
 
 /** Commands read the version of Node from `process.versions`. */

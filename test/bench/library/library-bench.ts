@@ -7,7 +7,7 @@ import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { join as joinCluster } from "@quorate/app";
-import { stageClient } from "../../../.scripts/release/client.mjs";
+import { stageClient } from "../../../.scripts/release/client.ts";
 import { ChildProgram } from "../../support/child-program.ts";
 import { ClusterProcesses } from "../../support/cluster-processes.ts";
 import { median } from "../statistics.ts";

@@ -6,7 +6,7 @@ import { createHash } from "node:crypto";
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, utimesSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join, resolve } from "node:path";
-import { manifest, root, run, write } from "./tools.mjs";
+import { manifest, root, run, write } from "./tools.ts";
 
 const { env } = process;
 const { NPM_REGISTRY = "", IMAGE_REPOSITORY = "", CHART_REGISTRY = "" } = env;
@@ -31,20 +31,15 @@ for (const { push } of destinations) {
 }
 rmSync(scratch, { recursive: true });
 
-/**
- * Checks the address of a registry of images or charts, and that its secrets are set.
- *
- * @param {"IMAGE_REPOSITORY" | "CHART_REGISTRY"} variable
- */
-function checkRegistry(variable) {
+/** Checks the address of a registry of images or charts, and that its secrets are set. */
+function checkRegistry(variable: "IMAGE_REPOSITORY" | "CHART_REGISTRY"): void {
   const secrets = ["USER", "PASSWORD"].map((name) => variable.replace(/_.+/, `_${name}`));
   const missing = secrets.find((name) => !env[name]);
   if (missing) throw new Error(`the variable ${variable} is set, but not the secret ${missing}.`);
   checkAddress(variable);
 }
 
-/** @param {string} variable */
-function checkAddress(variable) {
+function checkAddress(variable: string): void {
   // Without a host, buildah would choose a registry by itself.
   if (!/^[\w-]+[.:][\w.:-]+(\/[a-z\d._-]+)+$/.test(env[variable] ?? ""))
     throw new Error(`${variable} must be HOST/PATH in lower case, without a scheme or a tag.`);
@@ -53,10 +48,8 @@ function checkAddress(variable) {
 /**
  * In a job that the registry trusts, npm gets a token by itself, and adds the provenance if the
  * repository is public. NPM_TOKEN is for a registry that knows no trusted jobs.
- *
- * @param {string} name
  */
-function pushPackage(name) {
+function pushPackage(name: string): void {
   if (!/^https?:\/\//.test(NPM_REGISTRY)) throw new Error("NPM_REGISTRY must be a URL.");
   if (!env["ACTIONS_ID_TOKEN_REQUEST_URL"] && !env["NPM_TOKEN"])
     throw new Error(`${name} needs a job with the permission "id-token: write", or NPM_TOKEN.`);
@@ -76,15 +69,14 @@ function pushPackage(name) {
   console.log(`${id} is at ${registry}`);
 }
 
-function pushImage() {
+function pushImage(): void {
   checkRegistry("IMAGE_REPOSITORY");
   const files = ["x64", "arm64"].map((cpu) => given(`quorate-${version}-linux-${cpu}.image.tar`));
   const store = [`--root=${scratch}/root`, `--runroot=${scratch}/run`, "--storage-driver=vfs"];
   const credentials = `--authfile=${scratch}/buildah.json`;
   const image = `${IMAGE_REPOSITORY}:${version}`;
   logIn("buildah", [...store, "login", credentials], "IMAGE", IMAGE_REPOSITORY);
-  const inList = (/** @type {string[]} */ ...words) =>
-    run("buildah", [...store, "manifest", ...words]);
+  const inList = (...words: string[]) => run("buildah", [...store, "manifest", ...words]);
   inList("create", "list");
   for (const file of files) inList("add", "list", `docker-archive:${file}`);
   // OCI's own format has no health checks.
@@ -92,7 +84,7 @@ function pushImage() {
   console.log(`The image is at ${image}`);
 }
 
-function pushChart() {
+function pushChart(): void {
   checkRegistry("CHART_REGISTRY");
   if (!IMAGE_REPOSITORY)
     throw new Error("the chart names the image, so CHART_REGISTRY needs IMAGE_REPOSITORY.");
@@ -117,13 +109,13 @@ function pushChart() {
   console.log(`The chart is at oci://${CHART_REGISTRY}/quorate:${version}`);
 }
 
-/**
- * @param {string} command
- * @param {string[]} words
- * @param {"IMAGE" | "CHART"} prefix - Begins the names of the secrets.
- * @param {string} destination
- */
-function logIn(command, words, prefix, destination) {
+/** @param prefix - Begins the names of the secrets. */
+function logIn(
+  command: string,
+  words: string[],
+  prefix: "IMAGE" | "CHART",
+  destination: string,
+): void {
   const flags = [`--username=${env[`${prefix}_USER`]}`, "--password-stdin"];
   run(command, [...words, ...flags, destination.replace(/\/.*/, "")], {
     input: env[`${prefix}_PASSWORD`] ?? "",
@@ -131,12 +123,8 @@ function logIn(command, words, prefix, destination) {
   });
 }
 
-/**
- * Finds the argument that is the path of a file with this name.
- *
- * @param {string} name
- */
-function given(name) {
+/** Finds the argument that is the path of a file with this name. */
+function given(name: string): string {
   const path = process.argv.slice(2).find((each) => basename(each) === name);
   if (path === undefined) throw new Error(`no argument is the file ${name}.`);
   return resolve(path);

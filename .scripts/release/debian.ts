@@ -1,11 +1,19 @@
 // Makes the Debian package: the tree below /usr, with the files in deploy/debian.
-import { cpSync, existsSync, mkdirSync, readFileSync, renameSync, rmSync } from "node:fs";
-import { join } from "node:path";
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+} from "node:fs";
+import { join, relative } from "node:path";
 import { gzipSync } from "node:zlib";
-import { isInstalled, manifest, output, root, run, work, write } from "./tools.mjs";
+import { isInstalled, manifest, output, root, run, work, write } from "./tools.ts";
 
 /** Says why this machine cannot make the package, if it cannot. */
-export function debianLack() {
+export function debianLack(): string | undefined {
   if (!["dpkg-deb", "dpkg-shlibdeps", "strip"].every(isInstalled))
     return "it needs Debian's package dpkg-dev";
   if (!process.env["DEBEMAIL"] && !existsSync(join(root, ".git")))
@@ -13,12 +21,11 @@ export function debianLack() {
   return undefined;
 }
 
-/** @param {string} tree */
-export function makeDebianPackage(tree) {
+export function makeDebianPackage(tree: string): void {
   const top = join(work, "debian/quorate");
   const usr = join(top, "usr");
   mkdirSync(top, { recursive: true });
-  cpSync(tree, usr, { recursive: true, verbatimSymlinks: true });
+  cpSync(tree, usr, { recursive: true });
   renameSync(join(usr, "share/zsh/site-functions"), join(usr, "share/zsh/vendor-completions"));
   const binaries = filesOf(top)
     .filter((path) => /[./]node$/.test(path))
@@ -56,10 +63,8 @@ export function makeDebianPackage(tree) {
 
 /**
  * The packages with the shared libraries that these programs load, in the versions that they need.
- *
- * @param {string[]} binaries
  */
-function librariesOf(binaries) {
+function librariesOf(binaries: string[]): string {
   // dpkg-shlibdeps runs only in the folder of a source package.
   write(join(work, "debian/control"), "");
   // Debian's libraries come first, since those of a newer GCC on this machine belong to no package.
@@ -68,32 +73,26 @@ function librariesOf(binaries) {
   return found.replace("shlibs:Depends=", "").trim();
 }
 
-/**
- * Debian's variables name the maintainer; without them, it is the author of the last commit.
- *
- * @param {NodeJS.ProcessEnv} environment
- */
-function maintainerOf({ DEBEMAIL, DEBFULLNAME = "The Quorate authors" }) {
+/** Debian's variables name the maintainer; without them, it is the author of the last commit. */
+function maintainerOf({
+  DEBEMAIL,
+  DEBFULLNAME = "The Quorate authors",
+}: NodeJS.ProcessEnv): string {
   if (!DEBEMAIL) return run("git", ["log", "-1", "--format=%an <%ae>"]).trim();
   return DEBEMAIL.includes("<") ? DEBEMAIL : `${DEBFULLNAME} <${DEBEMAIL}>`;
 }
 
-/**
- * The regular files below a folder. Node 24's `readdirSync` would follow the links to the packages.
- *
- * @param {string} folder
- */
-function filesOf(folder) {
-  const found = run("find", [folder, "-type", "f", "-printf", "%P\\n"], { maxBuffer: 2 ** 26 });
-  return found.trimEnd().split("\n");
+/** The files below a folder, as paths from there. */
+function filesOf(folder: string): string[] {
+  return readdirSync(folder, { recursive: true, withFileTypes: true })
+    .filter((entry) => entry.isFile())
+    .map((entry) => relative(folder, join(entry.parentPath, entry.name)));
 }
 
-/** @param {string} name */
-function source(name) {
+function source(name: string): string {
   return readFileSync(join(root, "deploy/debian", name), "utf8");
 }
 
-/** @param {string | Uint8Array} content */
-function pack(content) {
+function pack(content: string | Uint8Array): Buffer {
   return gzipSync(content, { level: 9 });
 }

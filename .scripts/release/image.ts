@@ -1,19 +1,18 @@
 // Builds deploy/Dockerfile around the tree of this release, and saves the image as a file.
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { hostName, isInstalled, manifest, output, root, run } from "./tools.mjs";
+import { hostName, isInstalled, manifest, output, root, run } from "./tools.ts";
 
 /** The builders that need no daemon come first. */
 const builders = ["buildah", "podman", "docker"];
 
 /** Says why this machine cannot make the image, if it cannot. */
-export function imageLack() {
+export function imageLack(): string | undefined {
   if (process.platform !== "linux") return "it holds this machine's Node, so it needs Linux";
   return builders.some(isInstalled) ? undefined : `it needs one of ${builders.join(", ")}`;
 }
 
-/** @param {string} tree */
-export function makeImage(tree) {
+export function makeImage(tree: string): void {
   const builder = builders.find(isInstalled) ?? "";
   const { version } = manifest;
   // With the name in full, every tool loads it as `quorate`.

@@ -1,29 +1,20 @@
 // What the parts of a release share: their places and names, and how they write files and run
 // programs.
-import { spawnSync } from "node:child_process";
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { spawnSync, type SpawnSyncOptions } from "node:child_process";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { fileURLToPath } from "node:url";
+import rootManifest from "../../package.json" with { type: "json" };
 
-export const root = fileURLToPath(new URL("../../", import.meta.url));
+export const root = join(import.meta.dirname, "../..");
 export const output = join(root, ".cache/release");
 export const work = join(root, ".cache/release-work");
-export const manifest = readJson(join(root, "package.json"));
+/** A fork may add its `repository`, which npm needs for the provenance. */
+export const manifest: typeof rootManifest & { readonly repository?: unknown } = rootManifest;
 /** Begins the names of files that fit only this system and processor. */
 export const hostName = `quorate-${manifest.version}-${process.platform}-${process.arch}`;
 
-/** @param {string} path */
-export function readJson(path) {
-  return JSON.parse(readFileSync(path, "utf8"));
-}
-
-/**
- * Writes a file, and the folders that lead to it.
- *
- * @param {string} path
- * @param {string | Uint8Array} content
- */
-export function write(path, content, mode = 0o644) {
+/** Writes a file, and the folders that lead to it. */
+export function write(path: string, content: string | Uint8Array, mode = 0o644): void {
   mkdirSync(dirname(path), { recursive: true });
   writeFileSync(path, content, { mode });
 }
@@ -31,12 +22,9 @@ export function write(path, content, mode = 0o644) {
 /**
  * Runs a program to its end, and throws if it fails. Its errors go to the terminal.
  *
- * @param {string} command
- * @param {string[]} given
- * @param {import("node:child_process").SpawnSyncOptions} [options]
- * @returns {string} Its standard output.
+ * @returns Its standard output.
  */
-export function run(command, given, options = {}) {
+export function run(command: string, given: string[], options: SpawnSyncOptions = {}): string {
   const { status, signal, error, stdout } = spawnSync(command, given, {
     cwd: root,
     stdio: ["ignore", "pipe", "inherit"],
@@ -48,7 +36,6 @@ export function run(command, given, options = {}) {
   throw new Error(`Cannot run ${command} ${given.join(" ")}: ${reason}`);
 }
 
-/** @param {string} command */
-export function isInstalled(command) {
+export function isInstalled(command: string): boolean {
   return spawnSync(command, ["--version"], { timeout: 60_000 }).status === 0;
 }

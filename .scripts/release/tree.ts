@@ -1,15 +1,8 @@
 // Lays out the files of a host, below a prefix such as /usr/local. The archive, the Debian package
 // and the image all hold this tree.
-import {
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  realpathSync,
-  symlinkSync,
-} from "node:fs";
-import { dirname, join, relative } from "node:path";
-import { manifest, readJson, root, run, write } from "./tools.mjs";
+import { existsSync, readdirSync, readFileSync, realpathSync } from "node:fs";
+import { join, relative } from "node:path";
+import { manifest, root, run, write } from "./tools.ts";
 
 /** Where shells look for the completions of a command. */
 const completionFiles = {
@@ -18,10 +11,10 @@ const completionFiles = {
   fish: "share/fish/vendor_completions.d/NAME.fish",
 };
 /** What no program reads: sources, types, documents, and native modules for another C library. */
-const unread = /(?<!(licen[cs]e|notice)[^/]*)\.(map|[cm]?ts|md|tsbuildinfo|c|cpp|h|musl\.node)$/i;
+const unread = /(?<!(licen[cs]e|notice)[^/]*)\.(map|[cm]?ts|md|c|cpp|h|musl\.node)$/i;
 
 /** Says why the running Node cannot go into a release, if it cannot. */
-export function nodeLack() {
+export function nodeLack(): string | undefined {
   return supportLack(process.version, new Date()) ?? buildLack();
 }
 
@@ -30,12 +23,10 @@ export function nodeLack() {
  * on 30 April: of 2027 for Node 22, of 2028 for 24, of 2029 for 26, and a year later for each
  * further major version. The odd ones before 26 have all ended.
  *
- * @param {string} version - Such as `v24.1.0`.
- * @param {Date} now
+ * @param version - Such as `v24.1.0`.
  */
-export function supportLack(version, now) {
-  /** @param {number} major */
-  const isSupported = (major) =>
+export function supportLack(version: string, now: Date): string | undefined {
+  const isSupported = (major: number) =>
     (major >= 26 || major % 2 === 0) &&
     now.getTime() < Date.UTC(major >= 26 ? 2003 + major : 2016 + major / 2, 4);
   if (isSupported(parseInt(version.slice(1)))) return undefined;
@@ -43,7 +34,7 @@ export function supportLack(version, now) {
   return `it would contain Node ${version}, which gets no more security fixes; ${advice}`;
 }
 
-function buildLack() {
+function buildLack(): string | undefined {
   const shared = Object.entries(process.config.variables).filter(
     ([name, value]) => name.startsWith("node_shared") && String(value) === "true",
   );
@@ -52,11 +43,12 @@ function buildLack() {
   return nodeLicense() ? undefined : `${process.execPath} has no file LICENSE near it, ${advice}`;
 }
 
-/** @param {string} tree - The folder to make, which is also returned. */
-export function stageTree(tree) {
+/** @param tree - The folder to make, which is also returned. */
+export function stageTree(tree: string): string {
   const home = join(tree, "lib/quorate");
   write(join(home, "bin/node"), readFileSync(process.execPath), 0o755);
-  for (const [command, path] of stagePackages(home)) {
+  stagePackage(home);
+  for (const [command, path] of Object.entries(manifest.bin)) {
     const file = join(tree, "bin", command);
     write(file, launcher(command, path), 0o755);
     // Fails if the tree lacks something that the program loads.
@@ -77,50 +69,24 @@ export function stageTree(tree) {
   return tree;
 }
 
-/**
- * Copies what the lock file names for production, in the layout of a clone.
- *
- * @param {string} home
- * @returns {[string, string][]} The commands, each with the path of its script below `home`.
- */
-function stagePackages(home) {
-  /** @type {[string, string][]} */
-  const commands = [];
-  const { packages } = readJson(join(root, "package-lock.json"));
-  for (const [path, { dev, link, resolved }] of Object.entries(packages)) {
-    const from = join(root, path);
-    const to = join(home, path);
-    // Native modules for other systems are not installed.
-    if (path === "" || dev || !existsSync(from)) continue;
-    if (link) {
-      mkdirSync(dirname(to), { recursive: true });
-      symlinkSync(relative(dirname(from), join(root, resolved)), to);
-    } else if (path.includes("node_modules/")) {
-      copyFolder(from, to, (file) => !unread.test(file) && !/^node_modules\/|(^|\/)\./.test(file));
-    } else {
-      const { files, bin = {} } = readJson(join(from, "package.json"));
-      const kept = ["package.json", ...files];
-      copyFolder(from, to, (file) => !unread.test(file) && isBelow(file, kept));
-      for (const [command, script] of Object.entries(bin))
-        commands.push([command, `${path}/${script}`]);
-    }
+/** Copies the package quorate and what it depends on, with npm's layout. */
+function stagePackage(home: string): void {
+  copy(join(root, "package.json"), join(home, "package.json"));
+  copyFolder(join(root, "dist"), join(home, "dist"), (file) => !unread.test(file));
+  // The lock file also counts what the private packages depend on, which is in the bundle.
+  const externals = Object.keys(manifest.dependencies).map((name) => `:root > [name="${name}"]`);
+  const query = externals.flatMap((each) => [each, `${each} *`]).join(", ");
+  const found = run("npm", ["query", query], { maxBuffer: 2 ** 26 });
+  for (const { location } of JSON.parse(found) as { location: string }[]) {
+    copyFolder(
+      join(root, location),
+      join(home, location),
+      (file) => !unread.test(file) && !/^node_modules\/|(^|\/)\./.test(file),
+    );
   }
-  return commands;
 }
 
-/**
- * @param {string} file
- * @param {string[]} folders
- */
-function isBelow(file, folders) {
-  return folders.some((folder) => folder !== "src" && `${file}/`.startsWith(`${folder}/`));
-}
-
-/**
- * @param {string} command
- * @param {string} path
- */
-function launcher(command, path) {
+function launcher(command: string, path: string): string {
   return `#!/bin/sh
 # Runs ${command} ${manifest.version} on the Node that came with it.
 self=$(readlink -f -- "$0") || exit
@@ -129,30 +95,21 @@ exec "$home/bin/node" "$home/${path}" "$@"
 `;
 }
 
-function nodeLicense() {
+function nodeLicense(): string | undefined {
   return ["LICENSE", "share/doc/nodejs/LICENSE"]
     .map((path) => join(realpathSync(process.execPath), "../..", path))
     .find((path) => existsSync(path));
 }
 
-/**
- * @param {string} from
- * @param {string} to
- * @param {(file: string) => boolean} isKept - Gets a path relative to `from`.
- */
-function copyFolder(from, to, isKept) {
+/** @param isKept - Gets a path relative to `from`. */
+function copyFolder(from: string, to: string, isKept: (file: string) => boolean): void {
   for (const entry of readdirSync(from, { recursive: true, withFileTypes: true })) {
     const file = relative(from, join(entry.parentPath, entry.name));
     if (entry.isFile() && isKept(file)) copy(join(from, file), join(to, file));
   }
 }
 
-/**
- * Copies a file without its mode, which depends on who cloned or installed it.
- *
- * @param {string} from
- * @param {string} to
- */
-function copy(from, to) {
+/** Copies a file without its mode, which depends on who cloned or installed it. */
+function copy(from: string, to: string): void {
   write(to, readFileSync(from));
 }
