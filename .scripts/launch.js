@@ -4,7 +4,7 @@ import { existsSync } from "node:fs";
 import module from "node:module";
 import { fileURLToPath } from "node:url";
 
-const floor = "26";
+const floor = "26.15";
 
 /** Ends the process unless its Node is new enough. */
 export function requireNode() {
@@ -29,6 +29,8 @@ export async function launch(name, folder) {
   // NODE_COMPILE_CACHE comes first. Node's own default lies in /tmp, where others could plant code.
   const { HOME, XDG_CACHE_HOME = HOME && `${HOME}/.cache` } = process.env;
   if (XDG_CACHE_HOME) module.enableCompileCache(`${XDG_CACHE_HOME}/quorate`);
+  // Node writes the cache at exit, which a program that is killed never reaches.
+  setTimeout(module.flushCompileCache, 10_000).unref();
   await import(program.href);
 }
 

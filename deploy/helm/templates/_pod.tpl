@@ -81,6 +81,7 @@ spec:
       {{- end }}
       env:
         - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+        - { name: NODE_COMPILE_CACHE, value: /tmp/compile-cache }
         {{- if and (eq .role "member") (not (hasKey (.values.settings | default dict) "initial-cluster-state")) }}
         # Once the setup job has recorded the cluster, members without data never found another.
         - { name: QUORATE_INITIAL_CLUSTER_STATE, valueFrom: { configMapKeyRef: { name: {{ .name }}-state, key: cluster, optional: true } } }
