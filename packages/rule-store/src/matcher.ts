@@ -2,11 +2,12 @@ import { type Client, FirstRead } from "@quorate/client";
 import { predict, type Prediction, type SeriesType } from "@quorate/planner";
 import {
   CompiledRules,
+  defaultLatenessMillis,
   defaultNamespace,
-  namespaceOf,
-  parseMetric,
   type MatchResult,
   type Metric,
+  namespaceOf,
+  parseMetric,
 } from "@quorate/rules";
 
 import { m3Keys, type RuleKeys } from "./keys.ts";
@@ -238,7 +239,7 @@ export class Matcher implements AsyncDisposable {
    */
   predict(series: string | Metric, options: PredictionOptions = {}): Prediction {
     const { atMillis = this.#client.runtime.clock.wallMillis(), type } = options;
-    const { passesOriginals = true, latenessMillis = 15_000 } = options;
+    const { passesOriginals = true, latenessMillis = defaultLatenessMillis } = options;
     const metric = typeof series === "string" ? parseMetric(series) : series;
     return predict(this.rules, metric, { atMillis, passesOriginals, latenessMillis }, type);
   }

@@ -13,6 +13,7 @@ export {
 } from "./aggregation/aggregate.ts";
 export type { AggregationVersion } from "./aggregation/aggregation-index.ts";
 export { LabelMatcher, type MatchOperator } from "./aggregation/label-matcher.ts";
+export { defaultLatenessMillis } from "./aggregation/lateness.ts";
 export { usualReplicaLabels } from "./aggregation/replica-labels.ts";
 export { keepsLabel, partLabels, resultLabels, resultName } from "./aggregation/result-labels.ts";
 export { formatSelector, parseSelector, SeriesSelector } from "./aggregation/series-selector.ts";

@@ -6,7 +6,7 @@
  * within the error of Prometheus' extrapolation. Anything not known to stay the same counts as a
  * change.
  */
-import type { AggregateOutput, Quantity } from "@quorate/rules";
+import { type AggregateOutput, defaultLatenessMillis, type Quantity } from "@quorate/rules";
 import { offsetFor } from "../delay/result-age.ts";
 import { nameLabel } from "../labels.ts";
 import { hasLabel } from "./label-set.ts";
@@ -83,7 +83,7 @@ export function whyValueChanges(use: Use, given: Replacement): string | undefine
  */
 export function whyTooLate({
   cadences = [],
-  latenessMillis = 15_000,
+  latenessMillis = defaultLatenessMillis,
 }: Pick<Replacement, "cadences" | "latenessMillis">): string | undefined {
   const lateMillis = Math.max(0, ...cadences.map((each) => each.lateMillis));
   if (lateMillis <= latenessMillis) return undefined;
@@ -165,7 +165,7 @@ function cadencesOf({ matchers }: Use, { cadences = [] }: Replacement): readonly
  * Whether a selector has just the offset that is advised in place of `rule_query_offset`. It asks
  * for the newest result that has surely arrived, not for a certain instant.
  */
-export function waitsForResults({ reading }: Use, latenessMillis = 15_000): boolean {
+export function waitsForResults({ reading }: Use, latenessMillis = defaultLatenessMillis): boolean {
   return (
     reading.shifts?.length === 1 &&
     reading.subqueryStep === undefined &&
@@ -229,7 +229,11 @@ export function durationMillis(
 }
 
 function whyTooSparse(use: Use, replacement: Replacement): string | undefined {
-  const { intervalMillis, latenessMillis = 15_000, scrapeIntervalMillis = 15_000 } = replacement;
+  const {
+    intervalMillis,
+    latenessMillis = defaultLatenessMillis,
+    scrapeIntervalMillis = 15_000,
+  } = replacement;
   const { reading, timing: { pendingMillis = 0 } = {} } = use;
   const every = `a sample every ${intervalMillis / 1000}s`;
   const millisOf = (duration: Duration): number =>
