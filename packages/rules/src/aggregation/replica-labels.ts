@@ -11,10 +11,3 @@ export function isReplicaLabel(
   if (label === replicaLabel) return true;
   return usualReplicaLabels.includes(label) && !(grouping === "by" && labels.includes(label));
 }
-
-/** The rule's `replicaLabel`, then those of {@link usualReplicaLabels} that its `by` lacks. */
-function replicaLabelsOf(aggregate: Aggregate): readonly string[] {
-  const own = aggregate.replicaLabel === undefined ? [] : [aggregate.replicaLabel];
-  const all = new Set([...own, ...usualReplicaLabels]);
-  return [...all].filter((label) => isReplicaLabel(aggregate, label));
-}
