@@ -2,24 +2,11 @@
 // tokens.
 import { readFileSync } from "node:fs";
 import { Session } from "node:inspector";
-import vm from "node:vm";
 
 const session = new Session();
-/** @type {Map<string, string>} */
-const bundles = new Map();
 
-/** Call it before the program is loaded. */
+/** Call it before the program is loaded. Code from a compile cache would have no counters. */
 export function startCounting() {
-  // Stored code has no counters, and code with counters must not be stored.
-  vm.Script = class extends vm.Script {
-    /** @param {string} text @param {vm.ScriptOptions | string} [options] */
-    constructor(text, options) {
-      const filename = (typeof options === "object" ? options.filename : options) ?? "";
-      super(text, { filename });
-      bundles.set(filename, text);
-      this.cachedDataRejected = false;
-    }
-  };
   session.connect();
   session.post("Profiler.enable");
   session.post("Profiler.startPreciseCoverage", { callCount: true, detailed: true });
@@ -30,9 +17,8 @@ export function takeWork() {
   /** @type {Record<string, number>} */
   const work = {};
   for (const { url, functions } of takeCounters()) {
-    const isFile = url.startsWith("file:") && !url.startsWith(new URL(".", import.meta.url).href);
-    const text = isFile ? readFileSync(new URL(url), "utf8") : bundles.get(url);
-    if (text === undefined) continue;
+    if (!url.startsWith("file:") || url.startsWith(new URL(".", import.meta.url).href)) continue;
+    const text = readFileSync(new URL(url), "utf8");
     // In a bundle, a comment names the source of what follows.
     const sources = [...text.matchAll(/\/\/ (?:packages|node_modules)\/\S+\n/g)];
     for (const { name, count, begin, end } of piecesOf(functions)) {
