@@ -6,7 +6,7 @@ import type { FieldSchema, MessageSchema, PackageSchema, Schema } from "./schema
 
 /** First lines of every generated file. */
 export const generatedHeader =
-  "// Generated from packages/api/proto by `npm run generate -w @quorate/api`. Do not edit.\n";
+  "// Generated from packages/api/proto by `node packages/api/codegen/generate.ts`. Do not edit.\n";
 
 /** The source of the codecs of one package. */
 export function emitPackage(schema: PackageSchema, all: Schema): string {

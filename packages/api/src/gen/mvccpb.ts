@@ -1,4 +1,4 @@
-// Generated from packages/api/proto by `npm run generate -w @quorate/api`. Do not edit.
+// Generated from packages/api/proto by `node packages/api/codegen/generate.ts`. Do not edit.
 import { bytesSize, int32Size, int64ExactSize, int64Size, Writer } from "../writer.ts";
 import { emptyBytes, Reader } from "@quorate/encoding";
 

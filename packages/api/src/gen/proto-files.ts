@@ -1,4 +1,4 @@
-// Generated from packages/api/proto by `npm run generate -w @quorate/api`. Do not edit.
+// Generated from packages/api/proto by `node packages/api/codegen/generate.ts`. Do not edit.
 import type { ProtoFile } from "../proto-file.ts";
 
 /** All .proto files of this package. */
