@@ -70,8 +70,7 @@ export class RuleWatch {
 
   /** The watch of a client for these keys. It ends with its last listener. */
   static of(client: Client, keys: RuleKeys): RuleWatch {
-    const known = watches.get(client) ?? new Map<string, RuleWatch>();
-    watches.set(client, known);
+    const known = watches.getOrInsert(client, new Map<string, RuleWatch>());
     const name = JSON.stringify([keys.namespaces, keys.ruleSetPrefix]);
     const present = known.get(name);
     if (present !== undefined) return present;

@@ -104,10 +104,9 @@ export class Arrivals {
         this.#addResult(metric.id, meaning.text);
         continue;
       }
-      const group = this.#capped.get(cap.group) ?? new Map<string, Capped>();
+      const group = this.#capped.getOrInsert(cap.group, new Map());
       if (!group.has(metric.id))
         group.set(metric.id, { ...cap, overflow: cap.overflow.id, text: meaning.text });
-      this.#capped.set(cap.group, group);
     }
   }
 

@@ -51,8 +51,7 @@ export class FamilyTypes {
    * @param type - A word such as `counter`. `unknown` and unrecognised words are ignored.
    */
   declare(family: string, type: string): void {
-    if (Object.hasOwn(roles, type))
-      this.#types.set(family, (this.#types.get(family) ?? new Set()).add(type));
+    if (Object.hasOwn(roles, type)) this.#types.getOrInsert(family, new Set()).add(type);
   }
 
   /**

@@ -76,8 +76,7 @@ export class DelayCheck {
       if ("problem" in parsed) continue;
       this.#parsed.set(text, parsed);
       rules.set(key, expression);
-      if (rule.kind === "record")
-        this.#records.set(rule.name, [...(this.#records.get(rule.name) ?? []), expression]);
+      if (rule.kind === "record") this.#records.getOrInsert(rule.name, []).push(expression);
     }
     this.rules = [...rules.values()];
   }

@@ -137,9 +137,7 @@ export class ExpressionCheck {
     const selected = new Map<Selection, Item[]>();
     for (const item of items) {
       for (const selection of this.#index.select(item.metric)) {
-        const others = selected.get(selection);
-        if (others === undefined) selected.set(selection, [item]);
-        else others.push(item);
+        selected.getOrInsert(selection, []).push(item);
       }
     }
     for (const [selection, own] of selected) this.#compare(selection, input, own, items);

@@ -33,7 +33,7 @@ export class SelectorIndex<T extends Selecting> {
     for (const each of all) {
       const names = namesOf(each);
       if (names === undefined) this.#unnamed.push(each);
-      for (const name of names ?? []) append(this.#named, name, each);
+      for (const name of names ?? []) this.#named.getOrInsert(name, []).push(each);
     }
   }
 
@@ -70,17 +70,10 @@ export class SelectorIndex<T extends Selecting> {
         candidates.others.push(each);
         continue;
       }
-      const values = candidates.byValue.get(rarest.label) ?? new Map<string, T[]>();
-      for (const value of rarest.literals()?.values ?? []) append(values, value, each);
-      candidates.byValue.set(rarest.label, values);
+      const values = candidates.byValue.getOrInsert(rarest.label, new Map());
+      for (const value of rarest.literals()?.values ?? []) values.getOrInsert(value, []).push(each);
     }
     this.#candidates.set(name, candidates);
     return candidates;
   }
-}
-
-function append<T>(lists: Map<string, T[]>, key: string, item: T): void {
-  const list = lists.get(key);
-  if (list === undefined) lists.set(key, [item]);
-  else list.push(item);
 }

@@ -42,9 +42,8 @@ export class SupposedSeries {
     for (const { filter, aggregate } of rules) {
       for (const matchers of parseSelector(filter).alternatives) {
         for (const name of namesOf({ matchers }) ?? []) {
-          const known = this.#rules.get(name) ?? [];
+          const known = this.#rules.getOrInsert(name, []);
           if (known.length < maxRulesOfName) known.push({ matchers, labels: aggregate.labels });
-          this.#rules.set(name, known);
         }
       }
     }

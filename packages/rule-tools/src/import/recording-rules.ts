@@ -100,9 +100,7 @@ class Resolver {
 
   constructor(recordings: readonly Recording[]) {
     for (const recording of recordings) {
-      const makers = this.#byRecord.get(recording.record) ?? [];
-      makers.push(recording);
-      this.#byRecord.set(recording.record, makers);
+      this.#byRecord.getOrInsert(recording.record, []).push(recording);
     }
   }
 

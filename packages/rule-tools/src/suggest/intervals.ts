@@ -49,7 +49,7 @@ export function chooseIntervals(
   const owners = new Map<string, Candidate[]>();
   for (const each of candidates) {
     choices.set(each, { intervalMillis: each.intervalsMillis[0] });
-    for (const name of each.names) owners.set(name, [...(owners.get(name) ?? []), each]);
+    for (const name of each.names) owners.getOrInsert(name, []).push(each);
   }
   const known = [...new Set([...settings.stored.keys(), ...owners.keys()])];
   const streamsOf = (use: Use): readonly Stream[] =>

@@ -103,9 +103,7 @@ export class Readers {
     const names = namesOf(reader.use);
     if (names === undefined) this.#others.push(reader);
     for (const name of names ?? []) {
-      const known = this.#byName.get(name);
-      if (known === undefined) this.#byName.set(name, [reader]);
-      else known.push(reader);
+      this.#byName.getOrInsert(name, []).push(reader);
     }
   }
 }

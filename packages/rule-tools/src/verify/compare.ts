@@ -352,8 +352,7 @@ function episodesOf(
   const all = new Map<string, Episode[]>();
   for (const { labels: named, points } of curves) {
     const labels = Object.fromEntries(Object.entries(named).filter(([name]) => name !== nameLabel));
-    const episodes = all.get(keyOf(labels)) ?? [];
-    all.set(keyOf(labels), episodes);
+    const episodes = all.getOrInsert(keyOf(labels), []);
     let fromMillis: number | undefined;
     for (const [index, [toMillis]] of points.entries()) {
       fromMillis ??= toMillis + Math.max(0, Math.ceil(forMillis / stepMillis)) * stepMillis;

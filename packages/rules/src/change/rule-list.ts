@@ -26,8 +26,7 @@ export class RuleList<Snapshot extends RuleSnapshot> {
     const before = this.rules[index];
     if (before === undefined) return;
     this.#namesakesIfDeleted(before)?.delete(index);
-    const snapshots = this.#copies.get(index) ?? [...before.snapshots];
-    this.#copies.set(index, snapshots);
+    const snapshots = this.#copies.getOrInsert(index, [...before.snapshots]);
     snapshots.push(snapshot);
     const after = { ...before, snapshots };
     this.rules[index] = after;
@@ -53,9 +52,7 @@ export class RuleList<Snapshot extends RuleSnapshot> {
   #namesakesIfDeleted({ snapshots }: Rule<Snapshot>): Set<number> | undefined {
     const newest = snapshots.at(-1);
     if (newest?.tombstoned !== true) return undefined;
-    const indexes = this.#deletedByName.get(newest.name) ?? new Set();
-    this.#deletedByName.set(newest.name, indexes);
-    return indexes;
+    return this.#deletedByName.getOrInsert(newest.name, new Set());
   }
 }
 

@@ -83,9 +83,7 @@ export class FilterIndex {
         break;
       case "values":
         for (const value of literals.values) {
-          const positions = entry.values.get(value);
-          if (positions === undefined) entry.values.set(value, [position]);
-          else positions.push(position);
+          entry.values.getOrInsert(value, []).push(position);
         }
         break;
       case "parts":

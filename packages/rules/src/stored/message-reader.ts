@@ -31,9 +31,7 @@ export class MessageReader {
     this.#readAll(bytes, (reader) => {
       const tag = reader.tag();
       const value = readValue(reader, tag);
-      const values = this.#fields.get(tag >>> 3);
-      if (values === undefined) this.#fields.set(tag >>> 3, [value]);
-      else values.push(value);
+      this.#fields.getOrInsert(tag >>> 3, []).push(value);
     });
   }
 

@@ -210,8 +210,7 @@ export function checkNewMetrics(
         if (op.type !== "rollup") continue;
         const key = JSON.stringify([op.newName, op.by, op.tags.toSorted()]);
         const path = `targets[${at}].pipeline[${step}].rollup.newName`;
-        const known = makers.get(key) ?? [];
-        makers.set(key, known);
+        const known = makers.getOrInsert(key, []);
         // With a template, the names of the inputs tell the new metrics apart, and so do tags that
         // stay.
         const set = each.set.filter(
