@@ -24,8 +24,6 @@ let young = { maxBytes: 32 * 1024 * 1024, maxFactor: growth.tuned };
  */
 const youngShare = 1 / 24;
 let oldBytes = 0;
-/** The size from which marking a heap costs more than the memory that it frees is worth. */
-const largeHeapBytes = 256 * 1024 * 1024;
 
 const settings = [
   inlining,
