@@ -67,7 +67,7 @@ const commands: Record<string, (given: string[]) => Promise<unknown>> = {
   build: () => build(),
   release: async (given) => {
     await install();
-    await (await import("./release/main.mjs")).release(given, build, fail);
+    await (await import("./release/main.ts")).release(given, build, fail);
   },
   // Runs before an install from a git URL: as `prepare` for npm, as `prepack` for pnpm.
   package: async () => {
@@ -75,7 +75,8 @@ const commands: Record<string, (given: string[]) => Promise<unknown>> = {
     // npm would link the package to its temporary clone, delete that, and report success.
     if (_PACOTE_NO_PREPARE_ && npm_config_global === "true" && npm_config_install_links !== "true")
       fail("Cannot install globally from a git URL: add --install-links to the npm command.");
-    await build();
+    await install();
+    await node([".scripts/build.ts", "--types"]);
   },
   format: async () => {
     await install();

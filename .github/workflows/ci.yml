@@ -17,5 +17,5 @@ jobs:
       - uses: actions/checkout@v7
       - uses: actions/setup-node@v7
         with:
-          node-version: "26"
+          node-version: "^26.15"
       - run: sudo --preserve-env=PATH .ci/run ${{ matrix.part }}

@@ -50,7 +50,7 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-node@v7
         with:
-          node-version: "26"
+          node-version: "^26.15"
       - uses: actions/setup-go@v7
         if: contains(matrix.command, 'bad-day') || contains(matrix.command, 'ordinary-days') || contains(matrix.command, '--vet')
         with:

@@ -22,7 +22,7 @@ jobs:
       - uses: actions/setup-node@v7
         with:
           # The archive holds this Node.
-          node-version: "26"
+          node-version: "^26.15"
           check-latest: true
       - name: The tag is the version, and the changelog has it
         if: github.ref_type == 'tag'
@@ -90,7 +90,7 @@ jobs:
       - uses: actions/checkout@v7
       - uses: actions/setup-node@v7
         with:
-          node-version: "26"
+          node-version: "^26.15"
       - uses: actions/download-artifact@v8
         with:
           path: .cache/built
@@ -103,7 +103,7 @@ jobs:
         run: |
           "$CONDA/bin/conda" create --yes --prefix "$RUNNER_TEMP/helm" --override-channels --channel conda-forge kubernetes-helm=4.2.0
           echo "$RUNNER_TEMP/helm/bin" >> "$GITHUB_PATH"
-      - run: node .scripts/release/publish.mjs .cache/built/ubuntu-24.04/*.tgz .cache/built/*/*.image.tar
+      - run: node .scripts/release/publish.ts .cache/built/ubuntu-24.04/*.tgz .cache/built/*/*.image.tar
         env:
           NPM_REGISTRY: ${{ vars.NPM_REGISTRY }}
           IMAGE_REPOSITORY: ${{ vars.IMAGE_REPOSITORY }}

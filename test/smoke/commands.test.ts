@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { after, describe, test } from "node:test";
 import { promisify } from "node:util";
 import { connect } from "@quorate/client";
-import { supportLack } from "../../.scripts/release/tree.mjs";
+import { supportLack } from "../../.scripts/release/tree.ts";
 import { until } from "../support/deadline.ts";
 import { freePorts } from "../support/free-port.ts";
 import { root } from "../documents/documents.ts";
@@ -106,7 +106,7 @@ test("on a Node that is too old each command ends with one sentence", async () =
     promisify(execFile)(process.execPath, [preload, ".scripts/dev.js", "test"], { cwd: root }),
     {
       code: 1,
-      stderr: /^Cannot run on Node 24\.16\.0: Quorate needs Node >=26 [^\n]*\n$/,
+      stderr: /^Cannot run on Node 24\.16\.0: Quorate needs Node >=26\.15 [^\n]*\n$/,
     },
   );
 });
