@@ -220,7 +220,11 @@ const cases: readonly (readonly [name: string, facts: Partial<Facts>, codes: str
   ["an upgrade", one('quorate_build_info{version="1.1.0",commit="d"} 1'), "versions-differ"],
   ["other data", one('etcd_debugging_server_alarms{alarm_type="CORRUPT"} 1'), "corrupt no-fault-tolerance", /member replace a.*a \(quarantined\)/],
   ["other data before the alarm", one("quorate_quarantined 1", { name: "b" }), "corrupt no-fault-tolerance", /member replace a/],
-  ["an earlier release", cluster(member("a", "", { metrics: earlier }), member("b"), member("c")), "versions-differ", /an earlier Quorate/],
+  ["an earlier release", cluster(member("a", "", { metrics: earlier }), member("b"), member("c")), "versions-differ release-too-old", /an earlier Quorate/],
+  ["a member of the previous release", one('quorate_build_info{version="0.6.0",commit="d"} 1'), "versions-differ"],
+  ["a member of 0.10", one('quorate_build_info{version="0.10.0",commit="d"} 1'), "versions-differ"],
+  ["a member before the previous release", one('quorate_build_info{version="0.5.0",commit="d"} 1'), "versions-differ release-too-old", /before 0.6.0.*0.5.0.*stop all of them first/],
+  ["an aggregator before the previous release", aggregator({ program: { ...program, version: "0.5.0 (commit d)" } }), "release-too-old", /aggregator ..x..: 0.5.0/],
   ["a new voter that catches up", awaited(member("d")), "", /tolerates 1 failure now: 3 of 3 .* d \(catching up\)/],
   ["a new voter that has not started", awaited(silent("d", { name: "" })), "member-not-started", /tolerates 1 failure now: 3 of 3 .* d \(unstarted\)/],
   ["a new voter of etcd that has not started", cluster(silent("d", { name: "" }), member("a"), member("b"), member("c")), "member-not-started no-fault-tolerance", /tolerates 0 failures now: 3 of 4/],
@@ -346,14 +350,13 @@ for (const [name, facts, codes, said = /./] of cases) {
 test("the doctor says that a full store recovers by itself only if all members do that", () => {
   const full = 'etcd_debugging_server_alarms{alarm_type="NOSPACE"} 1';
   const compacting = `${full}\nquorate_auto_compaction_enabled 1`;
-  const old = `${compacting}\nquorate_build_info{version="0.5.0",commit="abc"} 1`;
   const isPromised = (lines: string): boolean => {
     const members = cluster(member("a", lines), member("b", compacting), member("c", compacting));
     const { findings } = checkFacts({ ...healthy, ...members });
     assert.equal(findings[0]?.code, "quota-exceeded");
     return JSON.stringify(findings[0]).includes("by themselves");
   };
-  assert.deepEqual([compacting, full, old].map(isPromised), [true, false, false]);
+  assert.deepEqual([compacting, full].map(isPromised), [true, false]);
 });
 
 test("the commands for a cluster of the chart run where kubectl does, with the files of a pod", () => {

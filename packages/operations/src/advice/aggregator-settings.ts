@@ -1,4 +1,6 @@
 import type { PlanOptions } from "@quorate/planner";
+import { upgradeAdvice } from "@quorate/program";
+import { defaultLatenessMillis } from "@quorate/rules";
 import { reasonOf } from "../io/files.ts";
 
 /** The settings that decide what the aggregator sends. */
@@ -29,8 +31,6 @@ export interface RunningAggregators {
   readonly signal: AbortSignal;
 }
 
-const defaultLatenessMillis = 15_000;
-
 /**
  * Uses the given settings, else those of the running instances. Failing both, it assumes that input
  * series pass through, because rules can break the most queries then.
@@ -42,21 +42,28 @@ export async function aggregatorSettings(
   const { reported, problem } = running
     ? await askInstances(running)
     : { reported: [], problem: "No aggregator is asked" };
-  const originals = new Set(reported.map((each) => each.originals));
   const latenesses = reported.map(({ latenessSeconds }) => latenessSeconds * 1_000);
-  const isAssumed = given.originals === undefined && originals.size !== 1;
-  const why = originals.size > 1 ? "The aggregators differ in --originals" : problem;
+  const longest = latenesses.length > 0 ? Math.max(...latenesses) : defaultLatenessMillis;
+  const { originals, assumedBecause } = originalsOf(given, reported, problem);
   return {
-    passesOriginals:
-      given.originals === undefined
-        ? isAssumed || originals.has("send")
-        : given.originals === "send",
-    latenessMillis:
-      given.latenessMillis ??
-      (reported.length > 0 ? Math.max(...latenesses) : defaultLatenessMillis),
+    passesOriginals: originals === "send",
+    latenessMillis: given.latenessMillis ?? longest,
     storagePolicies: [...new Set(reported.flatMap(({ storagePolicies }) => storagePolicies))],
-    assumedBecause: isAssumed ? why : undefined,
+    assumedBecause,
   };
+}
+
+/** @param problem - Why nothing is reported, if that is so. */
+function originalsOf(
+  given: GivenSettings,
+  reported: readonly ReportedSettings[],
+  problem: string,
+): { readonly originals: "drop" | "send"; readonly assumedBecause?: string } {
+  if (given.originals !== undefined) return { originals: given.originals };
+  const [first, other] = new Set(reported.map(({ originals }) => originals));
+  if (first === undefined) return { originals: "send", assumedBecause: problem };
+  if (other === undefined) return { originals: first };
+  return { originals: "send", assumedBecause: "The aggregators differ in --originals" };
 }
 
 async function askInstances(
@@ -70,7 +77,8 @@ async function askInstances(
   };
   const ask = async (url: string): Promise<ReportedSettings> => {
     const { id, settings } = await running.statusOf(url);
-    if (settings === undefined) throw new Error(`"${id}" is too old to tell its settings`);
+    if (settings === undefined)
+      throw new Error(`"${id}" runs an earlier release: ${upgradeAdvice}`);
     return settings;
   };
   const urls = await running.urls().catch(fail);

@@ -1,4 +1,3 @@
-import { standsFor } from "@quorate/api";
 import type { Client } from "@quorate/client";
 import {
   countsPrefix,
@@ -48,9 +47,8 @@ export async function readSeriesCounts(
       const value = parseFields(response.body);
       if (isSeriesCounts(value)) return value;
       const { error } = value;
-      const isTold = typeof error === "string" && !standsFor(error, "unknown-path");
       problems.push(
-        `${redactUrl(url)}: ${isTold ? error : "expected an aggregator of this release"}`,
+        `${redactUrl(url)}: ${typeof error === "string" ? error : "expected an aggregator"}`,
       );
     } catch (error) {
       if (!(error instanceof OperationError)) throw error;

@@ -14,6 +14,7 @@ import { checkMembers } from "./checks/members.ts";
 import { checkOverload } from "./checks/overload.ts";
 import { checkReaders } from "./checks/readers.ts";
 import { checkRefusals } from "./checks/refusals.ts";
+import { checkReleases } from "./checks/releases.ts";
 import { checkRouters } from "./checks/routers.ts";
 import { checkSenderQueues } from "./checks/sender-queues.ts";
 import { checkRuleChanges } from "./checks/rule-changes.ts";
@@ -24,6 +25,7 @@ import { commandsFor } from "./place.ts";
 
 const checks: readonly ((facts: Facts) => readonly Finding[])[] = [
   checkMembers,
+  checkReleases,
   checkOverload,
   checkSpace,
   checkDisks,

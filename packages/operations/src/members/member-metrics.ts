@@ -184,6 +184,9 @@ export function awaitedVotersOf(all: readonly (MemberMetrics | undefined)[]): re
   return newest?.awaitedVoterIds ?? [];
 }
 
+/** Stands for the version of a member whose release does not report one. */
+export const earlierQuorate = "an earlier Quorate";
+
 function versionsOf(page: MetricsPage): Pick<MemberMetrics, "version" | "release"> {
   const { version, commit } = page.samples("quorate_build_info")[0]?.labels ?? {};
   if (version !== undefined && commit !== undefined)
@@ -191,7 +194,7 @@ function versionsOf(page: MetricsPage): Pick<MemberMetrics, "version" | "release
   // Every release of Quorate has this metric. Its `etcd_server_version` is only the version of the
   // API.
   if (page.value("quorate_grpc_connections") !== undefined)
-    return { version: "an earlier Quorate", release: undefined };
+    return { version: earlierQuorate, release: undefined };
   const [etcd] = page.labels("etcd_server_version", "server_version");
   return { version: etcd && `etcd ${etcd}`, release: undefined };
 }

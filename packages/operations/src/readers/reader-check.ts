@@ -19,6 +19,7 @@ import {
   waiverTexts,
 } from "@quorate/rule-tools";
 import {
+  defaultLatenessMillis,
   CompiledRules,
   diffRules,
   type Metric,
@@ -51,7 +52,7 @@ type Sent = Pick<Prediction, "isPassedOn" | "results">;
 /** The types to suppose in place of the likely ones, by metric name. */
 type Types = ReadonlyMap<string, SupposedType>;
 
-const latenessMillis = 15_000;
+const latenessMillis = defaultLatenessMillis;
 const planOptions = { passesOriginals: true, latenessMillis, storagePolicies: [], atMillis: 1 };
 const unchanged = { isPassedOn: true, results: [] };
 const noRules = { aggregationRules: [], mappingRules: [], rollupRules: [] };

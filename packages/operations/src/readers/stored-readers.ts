@@ -6,7 +6,6 @@
  * namespace begins with `@`. A value is JSON compressed with Brotli; fields are only added. A large
  * source keeps its expressions in further keys: see `source-parts.ts`.
  */
-import { releasedWords, standsFor } from "@quorate/api";
 import { type CallOptions, type Client, compare, op } from "@quorate/client";
 import { redactUrls, toFields } from "@quorate/platform";
 import { m3Keys, type RuleStore } from "@quorate/rule-store";
@@ -18,6 +17,9 @@ import { type Notes, readSetAside, type SetAside, setAsideKey, withSetAside } fr
 import { folderOf, pack, readParts, unpack, writeParts } from "./source-parts.ts";
 import { type ReaderTiming, readTiming, writeTiming } from "./timing.ts";
 import { type Upload, uploadNames, withNames } from "./upload-names.ts";
+
+/** Releases up to 0.6.0 stored this among the problems of a source in parts. It is no problem. */
+const partsNotice = "the stored readers are too many for this release; upgrade it";
 
 const kinds = ["grafana", "rules", "files", "query-log"] as const;
 
@@ -130,8 +132,7 @@ export async function saveReaders(
     return whole.fitting;
   }
   const parts = await writeParts(client, key, source.expressions, call);
-  const problems = [...source.problems, `${source.name}: ${releasedWords["readers-in-parts"]}`];
-  const { bytes } = await pack({ ...source, expressions: [], problems, parts });
+  const { bytes } = await pack({ ...source, expressions: [], parts });
   const own = folder + parts.id;
   const { succeeded } = await client
     .txn()
@@ -339,7 +340,7 @@ async function decode(
     if (typeof readMillis !== "number" || !Array.isArray(problems) || !Array.isArray(expressions))
       throw new Error("a field is missing");
     if (!expressions.every(isExpression)) throw new Error("an expression is incomplete");
-    const own = problems.map(String).filter((problem) => !standsFor(problem, "readers-in-parts"));
+    const own = problems.map(String).filter((problem) => !problem.endsWith(partsNotice));
     const source = { kind, name, readMillis, expressions, problems: own };
     if (!Array.isArray(files)) return source;
     return { ...source, files: files.map(([file, millis]) => [String(file), Number(millis)]) };

@@ -1,4 +1,3 @@
-import { releasedWords } from "@quorate/api";
 import { messageOf, parseFields } from "@quorate/platform";
 import { openRequest, readBody } from "../io/http-request.ts";
 import { OperationError } from "../io/operation-error.ts";
@@ -46,8 +45,7 @@ async function* withOthers(
   let head: string | undefined = "";
   for await (const piece of text) {
     if (head !== undefined && (head += piece).includes("\n")) {
-      const urls =
-        /^#.*/.exec(head)?.[0].split(releasedWords["other-entrances"])[1]?.split(" ") ?? [];
+      const urls = /^#.*?, also at (.*)/.exec(head)?.[1]?.split(" ") ?? [];
       for (const url of urls.filter((each) => URL.canParse(each))) found(url);
       head = undefined;
     }

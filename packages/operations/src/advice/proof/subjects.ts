@@ -7,7 +7,7 @@ import {
   type PlacedExpression,
   type Use,
 } from "@quorate/rule-tools";
-import { parseSelector } from "@quorate/rules";
+import { defaultLatenessMillis, parseSelector } from "@quorate/rules";
 import type { RuleFile } from "../../rules/rule-file.ts";
 import { selectorOfName } from "../../series/prometheus-forms.ts";
 import type { RemoteSource } from "../../series/remote-source.ts";
@@ -88,7 +88,7 @@ export async function subjectsOfRules(
     prune: false,
     // Whether a store accepts the rules is not the question here.
     validation: { maxRollupLevels: Infinity, maxTransformationDerivativeOrder: Infinity },
-    settings: { passesOriginals: true, latenessMillis: 15_000 },
+    settings: { passesOriginals: true, latenessMillis: defaultLatenessMillis },
     sources: {
       prometheus: { ...request.raw, atMillis },
       selector: hasFilters ? undefined : parseSelector(selectorOfNames(["-", ...inputs])),

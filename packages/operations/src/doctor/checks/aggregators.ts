@@ -1,5 +1,4 @@
 /** Checks that aggregators run and that their results arrive. */
-import { standsFor } from "@quorate/api";
 import {
   type AggregatorStatus,
   presencePrefix,
@@ -38,8 +37,9 @@ export function checkAggregators({ aggregators, nowMillis }: Facts): readonly Fi
   // The first instance may still be starting.
   if (!aggregators.isUsed) return [...checkDown(aggregators), ...checkReplicas(all, nowMillis)];
   const leaders = all.filter(({ state }) => state === "leader");
-  const isOverloaded = leaders.some(({ windowsWaitFor = "" }) =>
-    standsFor(windowsWaitFor, "overloaded"),
+  // The status has no field for this, only the words of `Leadership`.
+  const isOverloaded = leaders.some(({ windowsWaitFor }) =>
+    windowsWaitFor?.includes("more slowly"),
   );
   return [
     ...checkLeaders(aggregators, all),

@@ -142,9 +142,9 @@ function checkQuota(
   });
 }
 
-/** Whether a member recovers from a full store by itself. etcd and releases up to 0.5 do not. */
+/** Whether a member recovers from a full store by itself. etcd does not. */
 function reclaimsSpace({ isAutoCompacting, release }: ScrapedMember): boolean {
-  return isAutoCompacting === true && release !== undefined && !/^0\.[0-5]\./.test(release.version);
+  return isAutoCompacting === true && release !== undefined;
 }
 
 function checkHistory(members: readonly ScrapedMember[], nowMillis: number): readonly Finding[] {

@@ -3,6 +3,7 @@ import { sizeText } from "../../text/size.ts";
 import type { Facts } from "../facts/gather.ts";
 import { type Finding, step, findingIfAny } from "../finding.ts";
 import { nameOf, roughDuration, timeOf } from "../wording.ts";
+import { programsOf } from "./programs.ts";
 import { scrapedMembers } from "./scraped-members.ts";
 
 /**
@@ -132,16 +133,10 @@ export function checkClocks(facts: Facts): readonly Finding[] {
   });
 }
 
-function programCertificates({ agents, aggregators }: Facts): { what: string; atMillis: number }[] {
-  const { instances = [], routers = [] } = "error" in aggregators ? {} : aggregators;
-  const programs = [
-    ...("error" in agents ? [] : agents).map((each) => ["agent", each.node, each] as const),
-    ...instances.map(({ status }) => ["aggregator", status?.id, status?.program] as const),
-    ...routers.map(({ id, program }) => ["router", id, program] as const),
-  ];
-  return programs.flatMap(([kind, name, report]) =>
-    (report?.certificates ?? []).map(({ flag, expiresAtMillis }) => ({
-      what: `${kind} ${JSON.stringify(name)}: --${flag}`,
+function programCertificates(facts: Facts): { what: string; atMillis: number }[] {
+  return programsOf(facts).flatMap(({ name, report }) =>
+    (report.certificates ?? []).map(({ flag, expiresAtMillis }) => ({
+      what: `${name}: --${flag}`,
       atMillis: expiresAtMillis,
     })),
   );
