@@ -204,8 +204,8 @@ test("DNS, HTTP and http_sd offer the living services and no others", async (con
   }
 });
 
-test("Registry of bcf8506 finds an agent's healthy instances and no others", async () => {
-  const release = `${await buildRelease("bcf8506")}/../../packages`;
+test("Registry of 0.6.0 finds an agent's healthy instances and no others", async () => {
+  const release = `${await buildRelease("d54901d7")}/../../packages`;
   const { connect } = (await import(`${release}/client/dist/index.js`)) as typeof clientPackage;
   const { Registry } = (await import(`${release}/recipes/dist/index.js`)) as typeof recipesPackage;
   await using cluster = await ClusterProcesses.start(1);

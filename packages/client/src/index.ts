@@ -1,5 +1,4 @@
 export { catalogParts, deputyCount, services, type TxnRequest } from "@quorate/api";
-export { onAbort } from "@quorate/platform";
 export { type Bytes, toBytes, toText } from "./bytes.ts";
 export { type KeyRange, prefixEnd } from "./calls/key-range.ts";
 export { type Header, KeyValue } from "./calls/key-value.ts";

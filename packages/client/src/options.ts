@@ -48,8 +48,6 @@ export interface ClientOptions {
   readonly keepalive?: KeepaliveOptions;
   /** Largest message accepted or sent. @default 2147483647 */
   readonly maxMessageBytes?: number;
-  /** @deprecated Use {@link ClientOptions.maxMessageBytes}. */
-  readonly messageSizeMaxBytes?: number;
   /** Prefix added to every key and removed from every result. @default "" */
   readonly namespace?: string | Uint8Array;
   /** How much one watcher may hold unread before it is parked. @default see field */
@@ -82,10 +80,6 @@ export interface WatchBufferOptions {
   readonly maxBytes?: number;
   /** @default 10000 */
   readonly maxEvents?: number;
-  /** @deprecated Use {@link WatchBufferOptions.maxBytes}. */
-  readonly sizeMaxBytes?: number;
-  /** @deprecated Use {@link WatchBufferOptions.maxEvents}. */
-  readonly eventsMax?: number;
 }
 
 /** Settings that every call accepts. */
@@ -117,7 +111,6 @@ const clientNames: OptionNames<ClientOptions> = {
   connectMillis: true,
   keepalive: true,
   maxMessageBytes: true,
-  messageSizeMaxBytes: true,
   namespace: true,
   watchBuffer: true,
   endpointSyncMillis: true,
@@ -133,11 +126,8 @@ const authNames: OptionNames<AuthOptions> = { user: true, password: true };
 
 const keepaliveNames: OptionNames<KeepaliveOptions> = { timeMillis: true, timeoutMillis: true };
 
-const bufferNames: OptionNames<WatchBufferOptions> = {
-  maxBytes: true,
+const bufferNames: OptionNames<WatchBufferOptions> = {   maxBytes: true,
   maxEvents: true,
-  sizeMaxBytes: true,
-  eventsMax: true,
 };
 
 /** The names that `runtime` may have, including those in the `runtime` of another client. */
@@ -174,10 +164,6 @@ export function resolveOptions(options: ClientOptions): ResolvedOptions {
   if (typeof options !== "object" || options === null) {
     throw new InvalidOptionsError(['expected an object such as { endpoints: "127.0.0.1:2379" }']);
   }
-  const { watchBuffer } = options;
-  const maxMessageBytes = options.maxMessageBytes ?? options.messageSizeMaxBytes ?? 2 ** 31 - 1;
-  const maxWatchBufferBytes = watchBuffer?.maxBytes ?? watchBuffer?.sizeMaxBytes ?? 8 * 1024 * 1024;
-  const maxWatchBufferEvents = watchBuffer?.maxEvents ?? watchBuffer?.eventsMax ?? 10_000;
   const resolved: ResolvedOptions = {
     endpoints: toList(options.endpoints),
     tls: options.tls,
@@ -189,13 +175,10 @@ export function resolveOptions(options: ClientOptions): ResolvedOptions {
     connectMillis: options.connectMillis ?? 2_000,
     keepaliveTimeMillis: options.keepalive?.timeMillis ?? 10_000,
     keepaliveTimeoutMillis: options.keepalive?.timeoutMillis ?? 5_000,
-    maxMessageBytes,
-    maxWatchBufferBytes,
-    maxWatchBufferEvents,
+    maxMessageBytes: options.maxMessageBytes ?? 2 ** 31 - 1,
+    maxWatchBufferBytes: options.watchBuffer?.maxBytes ?? 8 * 1024 * 1024,
+    maxWatchBufferEvents: options.watchBuffer?.maxEvents ?? 10_000,
     endpointSyncMillis: options.endpointSyncMillis ?? 0,
-    messageSizeMaxBytes: maxMessageBytes,
-    watchBufferMaxBytes: maxWatchBufferBytes,
-    watchBufferMaxEvents: maxWatchBufferEvents,
   };
   const problems = [
     ...nameProblems(options),

@@ -17,10 +17,4 @@ export interface ResolvedOptions {
   readonly maxWatchBufferBytes: number;
   readonly maxWatchBufferEvents: number;
   readonly endpointSyncMillis: number;
-  /** @deprecated Use `maxMessageBytes`. */
-  readonly messageSizeMaxBytes: number;
-  /** @deprecated Use `maxWatchBufferBytes`. */
-  readonly watchBufferMaxBytes: number;
-  /** @deprecated Use `maxWatchBufferEvents`. */
-  readonly watchBufferMaxEvents: number;
 }

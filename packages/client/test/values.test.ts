@@ -157,7 +157,7 @@ test("connect reports all invalid options at once", () => {
     auth: { user: "", password: "" },
     defaultDeadlineMillis: 0,
     keepalive: { timeMillis: 10 },
-    watchBuffer: { eventsMax: Number.NaN },
+    watchBuffer: { maxEvents: Number.NaN },
   };
   assert.throws(
     () => connect(wrong),
@@ -175,19 +175,6 @@ test("connect reports all invalid options at once", () => {
     const call = (): unknown => Reflect.apply(connect, undefined, [options]);
     assert.throws(call, /^InvalidOptionsError: Invalid options: .*"127\.0\.0\.1:2379"/);
   }
-});
-
-test("Options still work under their former names", () => {
-  const watchBuffer = { sizeMaxBytes: 2_048, eventsMax: 7 };
-  const resolved = resolveOptions({ endpoints: "a:1", messageSizeMaxBytes: 4_096, watchBuffer });
-  const { maxMessageBytes, maxWatchBufferBytes, maxWatchBufferEvents } = resolved;
-  assert.deepEqual([maxMessageBytes, maxWatchBufferBytes, maxWatchBufferEvents], [4_096, 2_048, 7]);
-  // Programs that create channels themselves read them under these names too.
-  const { messageSizeMaxBytes, watchBufferMaxBytes, watchBufferMaxEvents } = resolved;
-  assert.deepEqual(
-    [messageSizeMaxBytes, watchBufferMaxBytes, watchBufferMaxEvents],
-    [4_096, 2_048, 7],
-  );
 });
 
 test("Invalid registry rows are reported with the reason", () => {

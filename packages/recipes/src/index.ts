@@ -1,4 +1,3 @@
-export { formatInstance, type Instance, parseInstance } from "@quorate/client";
 export { Election, type Leader, Leadership } from "./election.ts";
 export {
   AlreadyQueuedError,
@@ -22,7 +21,6 @@ export {
   toInstance,
 } from "./instance.ts";
 export { Lock, Mutex, type WaitOptions } from "./mutex.ts";
-export { ownerKey } from "./owner-queue.ts";
 export { Ownership } from "./ownership.ts";
 export { ReadWriteLock } from "./read-write-lock.ts";
 export type {

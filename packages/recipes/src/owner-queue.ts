@@ -109,7 +109,7 @@ interface IfEmpty {
 }
 
 /** The key of a session's first place in the queue of a name. */
-export function ownerKey(name: string, session: Session): string {
+function ownerKey(name: string, session: Session): string {
   return SessionPlaces.of(session).firstKey(name);
 }
 

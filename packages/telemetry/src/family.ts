@@ -69,7 +69,7 @@ export class Family implements LabelledMetric<Readonly<Record<string, string>>, 
     // In the order of etcd, so that searches in the text still find them.
     this.labelNames = Object.keys(definition.labels ?? {}).sort();
     this.#bounds = bucketBounds(definition.buckets ?? []);
-    this.#maxSeries = definition.maxSeries ?? definition.seriesMax ?? defaultMaxSeries;
+    this.#maxSeries = definition.maxSeries ?? defaultMaxSeries;
     this.#onRefused = onRefused;
     if (this.labelNames.length === 0) this.with({});
   }

@@ -31,8 +31,6 @@ export interface MetricDefinition {
   readonly isAlwaysZero?: boolean;
   /** The most label combinations to expose. Further ones are only counted. @default 2000 */
   readonly maxSeries?: number;
-  /** @deprecated Use `maxSeries`. */
-  readonly seriesMax?: number;
 }
 
 /** Definitions by name. */
