@@ -1,4 +1,5 @@
 import {
+  codeOf,
   escapeControls,
   JsonLogger,
   type LogField,
@@ -50,6 +51,14 @@ export interface Runnable<Options> {
   create(options: Options, logger: JsonLogger): Service | Promise<Service>;
 }
 
+/** Writes to standard output. It is no error if its reader, such as `head`, has left. */
+export function print(text: string): void {
+  process.stdout.once("error", (error) => {
+    if (codeOf(error) !== "EPIPE") throw error;
+  });
+  process.stdout.write(text);
+}
+
 /** Does what the command line asks for. A service ends at SIGINT or SIGTERM. */
 export async function runParsed<Options extends { readonly logLevel: LogLevel }>(
   program: Runnable<Options>,
@@ -59,10 +68,10 @@ export async function runParsed<Options extends { readonly logLevel: LogLevel }>
   const { name } = program;
   switch (command.kind) {
     case "help":
-      process.stdout.write(program.helpText());
+      print(program.helpText());
       break;
     case "version":
-      process.stdout.write(`${name} ${program.version()}\n`);
+      print(`${name} ${program.version()}\n`);
       break;
     case "invalid":
       for (const problem of command.problems)

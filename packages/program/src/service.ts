@@ -7,7 +7,7 @@ import { completeWord, completions, completionScript } from "./completion.ts";
 import { readFile } from "./file.ts";
 import { followEndpoints } from "./follow-endpoints.ts";
 import { helpText } from "./help.ts";
-import { type ParsedCommand, runParsed, type Service } from "./run-service.ts";
+import { print, type ParsedCommand, runParsed, type Service } from "./run-service.ts";
 import { byFlag, type Settings } from "./setting.ts";
 import { type Environment, type Given, readVariables, toValues, variableOf } from "./sources.ts";
 import { versionLine } from "./version.ts";
@@ -103,10 +103,11 @@ export async function runService<
   const parse = (): ParsedCommand<Options> => commandLine.parse(words, env);
   const program = { ...commandLine, version: () => versionLine, create };
   if (words[0] === completeWord) {
-    for (const word of commandLine.complete(words.slice(1))) process.stdout.write(`${word}\n`);
+    const offers = commandLine.complete(words.slice(1));
+    print(offers.map((word) => `${word}\n`).join(""));
   } else if (words[0] === "completion") {
     const script = completionScript(program.name, words[1] ?? "");
-    if (script !== undefined) process.stdout.write(script);
+    if (script !== undefined) print(script);
     else
       await runParsed(program, {
         kind: "invalid",
@@ -117,7 +118,7 @@ export async function runService<
     if (command.kind !== "run") return runParsed(program, command);
     for (const warning of command.warnings)
       process.stderr.write(escapeControls(`${program.name}: ${warning}\n`));
-    process.stdout.write("The settings are valid.\n");
+    print("The settings are valid.\n");
   } else {
     const command = parse();
     const createFollowing: typeof create = async (options, logger) => {
