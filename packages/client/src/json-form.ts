@@ -20,7 +20,7 @@ const method: PropertyDescriptor = {
 
 /** Bytes in base64. @internal */
 export function toBase64(bytes: Uint8Array): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("base64");
+  return bytes.toBase64();
 }
 
 function jsonFormOf(value: unknown): unknown {

@@ -126,9 +126,7 @@ const authNames: OptionNames<AuthOptions> = { user: true, password: true };
 
 const keepaliveNames: OptionNames<KeepaliveOptions> = { timeMillis: true, timeoutMillis: true };
 
-const bufferNames: OptionNames<WatchBufferOptions> = {   maxBytes: true,
-  maxEvents: true,
-};
+const bufferNames: OptionNames<WatchBufferOptions> = { maxBytes: true, maxEvents: true };
 
 /** The names that `runtime` may have, including those in the `runtime` of another client. */
 const runtimeNames: OptionNames<Omit<Runtime, "isStoreSlow">> = {

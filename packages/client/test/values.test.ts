@@ -26,7 +26,6 @@ import {
   type KeyRange,
   type WireRange,
 } from "../src/calls/key-range.ts";
-import { resolveOptions } from "../src/options.ts";
 
 const seed = 1;
 const bytes = (...values: number[]): Uint8Array => new Uint8Array(values);

@@ -35,10 +35,11 @@ export function helpText(path: string, node: Described, footer: string): string 
 /** A list of commands for each heading. The summaries of all lists begin in the same column. */
 function commandLists({ commands }: Group): readonly string[] {
   const width = Math.max(...commands.map(({ name }) => name.length));
-  const lists = new Map<string, Array<[string, string]>>();
-  for (const { heading = "Commands", name, summary } of commands)
-    lists.set(heading, [...(lists.get(heading) ?? []), [name.padEnd(width), summary]]);
-  return [...lists].map(([heading, rows]) => `${heading}:\n${columns(rows)}`);
+  const groups = Map.groupBy(commands, ({ heading = "Commands" }) => heading);
+  return [...groups].map(([heading, group]) => {
+    const rows = group.map(({ name, summary }) => [name.padEnd(width), summary] as const);
+    return `${heading}:\n${columns(rows)}`;
+  });
 }
 
 /** A line for each flag. */

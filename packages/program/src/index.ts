@@ -49,7 +49,6 @@ export {
   parsed,
   sections,
   type Setting,
-  SettingError,
   type Settings,
   text,
   texts,

@@ -108,11 +108,6 @@ interface IfEmpty {
   readonly ifEmpty: { readonly limit: number };
 }
 
-/** The key of a session's first place in the queue of a name. */
-function ownerKey(name: string, session: Session): string {
-  return SessionPlaces.of(session).firstKey(name);
-}
-
 /**
  * Joins the queue at its end.
  *

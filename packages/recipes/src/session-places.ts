@@ -43,9 +43,7 @@ export class SessionPlaces {
   }
 
   static of(session: Session): SessionPlaces {
-    const places = bySession.get(session) ?? new SessionPlaces(session);
-    bySession.set(session, places);
-    return places;
+    return bySession.getOrInsertComputed(session, () => new SessionPlaces(session));
   }
 
   /** The key of the session's first place in a queue. */

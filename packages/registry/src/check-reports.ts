@@ -368,7 +368,7 @@ export class CheckReports {
         definition.probe.kind !== "ttl" &&
         ttlOf(definition) > 0
       )
-        this.#probeLeases.set(lease, (this.#probeLeases.get(lease) ?? new Set()).add(id));
+        this.#probeLeases.getOrInsert(lease, new Set()).add(id);
       this.#spare.delete(lease);
       const last = this.lastOf(id);
       if (last !== undefined && (!hasResult(check) || (this.#isSole && status !== last.status)))

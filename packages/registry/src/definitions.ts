@@ -114,10 +114,7 @@ export type Probe =
       readonly tls?: ProbeTls | undefined;
     };
 
-/**
- * Further probes that an agent runs. They are stored inside an `external` probe, because agents of
- * the first release skip a row with an unknown kind, but ignore an unknown field.
- */
+/** Further probes that an agent runs. They are stored inside an `external` probe. */
 export type AgentProbe =
   /** A script check. Its command is not stored; only the agent's service files have it. */
   | { readonly kind: "script" }

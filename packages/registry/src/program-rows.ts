@@ -129,8 +129,8 @@ export class ProgramRows {
   }
 
   /**
-   * Whether a row is this program's. An earlier release drops the lease when it edits the row in
-   * the catalog.
+   * Whether a row is this program's. An earlier release may have left the row in the catalog
+   * without its lease.
    */
   #isOwn(kv: KeyValue): boolean {
     return this.#leases.has(kv.lease) || (kv.lease === noLease && kv.keyText() === this.catalogKey);

@@ -7,8 +7,7 @@
  * ```
  *
  * Both have the state of its check in the field `program`. The second has no node, so no agent
- * removes or repairs it, and earlier releases take it for an instance on a dead node. For a moment
- * both rows may exist; then the second counts.
+ * removes or repairs it. For a moment both rows may exist; then the second counts.
  */
 import type { CheckState, ServiceDefinition } from "./definitions.ts";
 import { NodeRows } from "./node-rows.ts";

@@ -75,8 +75,7 @@ async function readInstances(
     for (const kv of kvs) {
       const row = parseRow(keys, kv);
       if (row.kind === "program") programs.push(programInstance(registryRoot, row));
-      const rows = nodes.get(row.node) ?? new NodeRows(row.node);
-      nodes.set(row.node, rows);
+      const rows = nodes.getOrInsertComputed(row.node, (name) => new NodeRows(name));
       rows.set(kv.keyText(), row, client.runtime.clock.wallMillis());
       if (row.kind === "instance")
         unread

@@ -23,8 +23,7 @@ export class Topics {
 
   /** @returns A function that ends the subscription, and says whether it had not ended before. */
   subscribe(topic: string, listener: () => void): () => boolean {
-    const listeners = this.#listeners.get(topic) ?? new Set();
-    this.#listeners.set(topic, listeners.add(listener));
+    const listeners = this.#listeners.getOrInsert(topic, new Set()).add(listener);
     return () => {
       if (!listeners.delete(listener)) return false;
       if (listeners.size === 0) this.#listeners.delete(topic);

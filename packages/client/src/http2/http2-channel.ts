@@ -155,12 +155,11 @@ function dialerOf({ target, host, secure }: EndpointAddress, options: ResolvedOp
   const authority = isUnix ? "localhost" : target;
   if (!(secure ?? tls !== undefined))
     return { origin: `http://${authority}`, dial: () => connectTcp(where) };
-  const contextOf =
-    contexts.get(options) ??
+  const contextOf = contexts.getOrInsertComputed(options, () =>
     followingTls(tls, ({ ca, cert, key }) =>
       createSecureContext({ ...trustOptions(ca), cert, key }),
-    );
-  contexts.set(options, contextOf);
+    ),
+  );
   const name = tls?.serverName ?? (isUnix ? "localhost" : host);
   return {
     origin: `https://${authority}`,

@@ -10,7 +10,7 @@ export class LeaseBatches {
   readonly #client: Client;
   #ttls: number[] = [];
   #ids: Promise<readonly bigint[]> | undefined;
-  /** False once the store has lacked the method, like etcd and members of earlier releases. */
+  /** False once the store has lacked the method, as etcd does. */
   #isServed = true;
 
   constructor(client: Client) {

@@ -474,5 +474,5 @@ function isTransient(error: unknown): boolean {
 export function keyOf(kv: KeyValue): string {
   const text = kv.keyText();
   const isText = !text.includes("\uFFFD") || isUtf8(kv.key);
-  return isText ? text : `${text}\uFFFD${Buffer.from(kv.key).toString("hex")}`;
+  return isText ? text : `${text}\uFFFD${kv.key.toHex()}`;
 }

@@ -189,7 +189,6 @@ test(
     await using watcher = observer.watch("alive", { only: "deletes", signal });
     await assert.rejects(watcher.batches().next(), { code: "cancelled" });
     assert.equal(lease.lost.aborted, false, String(lease.lost.reason));
-    // This also keeps it from the garbage collector, which AbortSignal.any does not on Node 20.
     assert.ok(twoTtls.aborted);
     await lease.revoke();
     assert.equal(await observer.get("alive"), undefined);

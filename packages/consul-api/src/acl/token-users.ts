@@ -162,8 +162,7 @@ export function permissionsOf(authorizer: Authorizer, root: string): Map<string,
 
 /** Of two for the same range, the later stays. */
 function byRange(permissions: readonly Permission[]): Map<string, Permission> {
-  const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex");
-  return new Map(permissions.map((each) => [`${hex(each.key)} ${hex(each.rangeEnd)}`, each]));
+  return new Map(permissions.map((each) => [`${each.key.toHex()} ${each.rangeEnd.toHex()}`, each]));
 }
 
 async function unless<Result>(code: string, call: Promise<Result>): Promise<Result | undefined> {

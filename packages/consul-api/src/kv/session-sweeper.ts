@@ -122,10 +122,9 @@ export class SessionSweeper {
       if (next === undefined && isOurs) this.#note(this.#ended, previous.id, previous.node);
     }
     if (next === undefined) return;
-    const checks = this.#dependents.get(next.node) ?? new Map<string, Set<string>>();
-    this.#dependents.set(next.node, checks);
+    const checks = this.#dependents.getOrInsert(next.node, new Map());
     for (const check of [registration, ...next.checks])
-      checks.set(check, (checks.get(check) ?? new Set<string>()).add(next.id));
+      checks.getOrInsert(check, new Set()).add(next.id);
     if (this.#isFailing(next)) this.#suspects.add(next.id);
   }
 

@@ -124,9 +124,8 @@ function servicesOf(context: Context, call: ApiCall, caller: Caller): string {
 function tagsOf(instances: readonly Instance[]): ReadonlyMap<string, readonly string[]> {
   const sets = new Map<string, Set<string>>();
   for (const { definition } of instances) {
-    const set = sets.get(definition.service) ?? new Set();
+    const set = sets.getOrInsertComputed(definition.service, () => new Set());
     for (const tag of definition.tags) set.add(tag);
-    sets.set(definition.service, set);
   }
   return new Map(Array.from(sets, ([name, set]) => [name, [...set].sort()]));
 }
