@@ -15,7 +15,7 @@ test("a cluster's worker has an id of its own, and serves its idle connections w
     exec,
     `import { createServer } from "node:http";
     import { setTimeout } from "node:timers/promises";
-    import { join } from "${pathToFileURL(`${import.meta.dirname}/../../dist/index.js`).href}";
+    import { join } from "${pathToFileURL(`${import.meta.dirname}/../../src/index.ts`).href}";
     const server = createServer({ keepAliveTimeout: 0 }, (_, response) => response.end()).listen(0, "127.0.0.1");
     const app = await join({ service: "cart", server, endpoints: "${member.endpoint}", deadlineMillis: 60_000 });
     process.send([server.address().port, app.registration.instance.id]);
