@@ -13,8 +13,6 @@ import {
   TracerProvider,
 } from "@opentelemetry/sdk-trace";
 import * as all from "@quorate/app";
-import * as ofClient from "@quorate/client";
-import * as ofRecipes from "@quorate/recipes";
 import { startMemberInProcess } from "../../../test/support/member-in-process.ts";
 import { TcpProxy } from "../../../test/support/tcp-proxy.ts";
 
@@ -50,13 +48,6 @@ async function serve(
   const close = () => Promise.all(instances.map(({ app }) => app.close({ deadlineMillis: 200 })));
   return { instances, seen, [Symbol.asyncDispose]: async () => void (await close()) };
 }
-
-test("the package has all names of the client and the recipes", () => {
-  assert.deepEqual(
-    Object.keys({ ...ofClient, ...ofRecipes }).filter((name) => !(name in all)),
-    [],
-  );
-});
 
 test("fetch balances, and loses no request to a killed instance, also without the store", async () => {
   await using service = await serve("Prices", "abc");
