@@ -1,5 +1,5 @@
 /**
- * Aggregators and routers of 0.5.0 are upgraded one process at a time, while a sender writes. Those
+ * Aggregators and routers of 0.6.0 are upgraded one process at a time, while a sender writes. Those
  * of earlier releases are all stopped first, as they are to go back. No acknowledged sample is
  * lost, and no total restarts.
  */
@@ -112,8 +112,8 @@ interface Course {
   readonly downMillis?: number;
   /** Whether this release has run before, and was taken back to 0.2.0 as the manual says. */
   readonly wasTakenBack?: boolean;
-  /** Whether one replica of 0.2.0 is first upgraded alone, against the manual. */
-  readonly isHasty?: boolean;
+  /** The replicas that are first upgraded alone, against the manual. */
+  readonly hasty?: "followers" | "leaders";
 }
 
 /** Starts a pair, or two routers and two shard sets if `order` has routers, and upgrades them. */
@@ -155,12 +155,13 @@ async function upgrade(order: readonly Part[], course: Course = {}): Promise<voi
       const leaders = await leadersOf(replicas);
       const followers = replicas.filter((each) => !leaders.includes(each));
       const ordered = order.flatMap((part) => ({ routers, followers, leaders })[part]);
-      const isRecent = [laterReleases.bdfbae34, laterReleases.d54901d7].includes(earlier);
-      if (!(isRecent && release === thisRelease)) {
-        for (const instance of course.isHasty === true ? followers : []) {
-          await instance.stop();
-          instance.launch(release);
-          await instance.says(/runs a release before 0\.3\.0; stop all replicas/);
+      if (!(earlier === laterReleases.d54901d7 && release === thisRelease)) {
+        if (course.hasty !== undefined) {
+          for (const instance of { followers, leaders }[course.hasty]) {
+            await instance.stop();
+            instance.launch(release);
+            await instance.says(/runs a release before 0\.6\.0: a rolling upgrade goes from/);
+          }
           await pause(stepMillis);
         }
         for (const instance of ordered) await instance.stop();
@@ -258,10 +259,20 @@ describe("an upgrade from b6510989 loses nothing", { concurrency: 2 }, () => {
   test("of routers, then leaders, then followers", () =>
     upgrade(["routers", "leaders", "followers"]));
   test("of a pair whose follower is first upgraded alone, and says why it waits", () =>
-    upgrade(["followers", "leaders"], { isHasty: true }));
+    upgrade(["followers", "leaders"], { hasty: "followers" }));
   test("of a pair that was taken back before", () =>
     upgrade(["followers", "leaders"], { wasTakenBack: true }));
 });
+
+describe(
+  "a rolling upgrade from bdfbae34 is refused, and a full stop loses nothing",
+  { concurrency: 2 },
+  () => {
+    const releases = [laterReleases.bdfbae34, thisRelease];
+    for (const hasty of ["followers", "leaders"] as const)
+      test(`with the ${hasty} first`, () => upgrade(["followers", "leaders"], { releases, hasty }));
+  },
+);
 
 for (const [commit, programs] of Object.entries(laterReleases))
   describe(

@@ -1,6 +1,6 @@
 /**
- * An earlier release, which knows only M3's rules as M3 does, shares a store with aggregation
- * rules.
+ * A program that knows only M3's rules shares a store with aggregation rules. The `quoratectl` of
+ * the first release stands in for M3's tools: it talks to the store alone, and is nobody's peer.
  */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";

@@ -1,6 +1,6 @@
 /**
- * A pair and two routers of 0.4.0 or 0.5.0 are upgraded one at a time, while a pod exports OTLP
- * through both routers.
+ * A pair and two routers are upgraded while a pod exports OTLP through both routers: those of 0.6.0
+ * one at a time, and earlier ones all at once.
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";
@@ -13,7 +13,7 @@ import { buildRelease } from "../support/earlier-release.ts";
 import { freePorts } from "../support/free-port.ts";
 import { Prometheus } from "../support/prometheus.ts";
 
-for (const commit of ["4647693e", "bdfbae34"])
+for (const commit of ["4647693e", "bdfbae34", "d54901d7"])
   test(`an upgrade from ${commit} neither counts an OTLP counter again nor doubles a gauge`, async (t) => {
     await using receiver = await Prometheus.start();
     const match = ["requests_total", "connections"];
@@ -58,12 +58,13 @@ for (const commit of ["4647693e", "bdfbae34"])
     };
     await send(1, 0);
     setup.release = join(import.meta.dirname, "../../node_modules/.bin");
-    for (const step of [
-      () => upgrade(0),
-      () => upgrade(2),
-      () => first.restart(),
-      () => upgrade(1),
-    ]) {
+    const oneByOne = [() => upgrade(0), () => upgrade(2), () => first.restart(), () => upgrade(1)];
+    const allAtOnce = async (): Promise<void> => {
+      for (const each of others) await each[Symbol.asyncDispose]();
+      await first.restart();
+      await Promise.all([0, 1, 2].map(start));
+    };
+    for (const step of commit === "d54901d7" ? oneByOne : [allAtOnce]) {
       await send(1);
       await step();
     }

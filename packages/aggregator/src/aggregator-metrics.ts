@@ -159,35 +159,10 @@ export const aggregatorCatalogue = {
     help: "Companions, the short-lived series for late increases: all that were made, and those of them that a budget or the receiver refused, so that their totals took the increase.",
     labels: { outcome: "text" },
   },
-  quorate_aggregator_left_out_increase_total: {
-    type: "counter",
-    help: "Deprecated, and without series: no increase is left out any more.",
-    labels: { metric: "text" },
-  },
   quorate_aggregator_adjusted_histograms_total: {
     type: "counter",
     help: "Results that are not the plain sum of their native histograms, by cause: the resolution was lowered to keep the bucket limit, custom buckets were left out beside exponential ones, or the total restarted from 0 to change its buckets.",
     labels: { cause: "text" },
-  },
-  quorate_aggregator_compared_flushes_total: {
-    type: "counter",
-    help: "Deprecated, and always 0: replicas share one log, and cannot differ.",
-  },
-  quorate_aggregator_differing_flushes_total: {
-    type: "counter",
-    help: "Deprecated, and always 0: replicas share one log, and cannot differ.",
-  },
-  quorate_aggregator_adopted_totals_total: {
-    type: "counter",
-    help: "Deprecated, and always 0: replicas share one log, and cannot differ.",
-  },
-  quorate_aggregator_totals_fetch_is_failing: {
-    type: "gauge",
-    help: "Deprecated, and always 0: replicas share one log, and cannot differ.",
-  },
-  quorate_aggregator_restarted_totals_total: {
-    type: "counter",
-    help: "Deprecated, and always 0: see quorate_aggregator_lost_state_timestamp_seconds.",
   },
   quorate_aggregator_receiver_is_failing: {
     type: "gauge",

@@ -45,7 +45,6 @@ import {
   parseWindowQuery,
   placesPath,
   statePath,
-  totalsPath,
   transferSilenceMillis,
 } from "./storage/state-transfer.ts";
 import { Status } from "./status.ts";
@@ -241,10 +240,7 @@ export class AggregatorProcess {
     const writer = shardSetWriter(client, () => this.#shardSetPrefix());
     const peer = peerAccess(client, writer, this.#replica.watch, this.#kept("admitted-tickets"));
     const describe = programReporter(versionText, this.#options);
-    const stateRoute = (
-      path: string,
-      parse: (query: URLSearchParams) => StateQuery | undefined,
-    ): Route =>
+    const stateRoute = (path: string, parse: (query: URLSearchParams) => StateQuery): Route =>
       route({
         methods: ["GET"],
         path,
@@ -287,7 +283,7 @@ export class AggregatorProcess {
       }),
       ...this.counting.routes(credentials),
       taps.route(sendersOrTicket(credentials, writer), () => otherEntrances(client, this.#options)),
-      ...peerRoutes(peer, this.#replica, client.runtime.clock),
+      ...peerRoutes(peer, this.#replica),
       route({
         methods: ["POST"],
         path: "/resign",
@@ -306,7 +302,6 @@ export class AggregatorProcess {
         places: query.get("places") === "direct" ? "direct" : "all",
       })),
       stateRoute(lastFlushPath, (query) => ({ kind: "last results", ...parseWindowQuery(query) })),
-      stateRoute(totalsPath, (query) => void parseWindowQuery(query)),
     ];
   }
 
@@ -318,10 +313,10 @@ export class AggregatorProcess {
     return shardSetPrefix(this.#options.prefix, this.#replica.shardSetNumber ?? 0);
   }
 
-  async #serveState(response: ServerResponse, query: StateQuery | undefined): Promise<void> {
+  async #serveState(response: ServerResponse, query: StateQuery): Promise<void> {
     if (this.#replica.log?.isEmpty !== false) throw new HttpError(503, "this instance is starting");
     response.setTimeout(transferSilenceMillis, () => response.destroy());
     response.writeHead(200, { "content-type": "application/octet-stream" });
-    await pipe(encodeTransfer(query === undefined ? [] : this.#replica.serve(query)), response);
+    await pipe(encodeTransfer(this.#replica.serve(query)), response);
   }
 }

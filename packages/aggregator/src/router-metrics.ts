@@ -39,20 +39,6 @@ export const routerCatalogue = {
     help: "Samples that an instance has confirmed. One that is both aggregated and passed through counts twice.",
     labels: { shard_set: "text", replica: "text" },
   },
-  quorate_router_backlog_bytes: {
-    type: "gauge",
-    help: "Deprecated, and always 0: a router keeps no samples.",
-    labels: { shard_set: "text", replica: "text" },
-  },
-  quorate_router_dropped_samples_total: {
-    type: "counter",
-    help: "Deprecated, and always 0: followers get their samples from the leader.",
-    labels: { shard_set: "text", replica: "text" },
-  },
-  quorate_router_deposed_leaders_total: {
-    type: "counter",
-    help: "Deprecated, and always 0: a router ends no term of a leader.",
-  },
 } as const;
 
 /** Updates a router's own metrics from its current state. */
@@ -65,13 +51,9 @@ export function collectRouterMetrics(i: Instruments<typeof routerCatalogue>, rou
   // Drop the old label values: a new placement may have other instances.
   i.quorate_router_replica_is_up.clear();
   i.quorate_router_sent_samples_total.clear();
-  i.quorate_router_backlog_bytes.clear();
-  i.quorate_router_dropped_samples_total.clear();
-  for (const { id, shardSet, problem, ...route } of router.routes) {
+  for (const { id, shardSet, problem, sentSamples } of router.routes) {
     const labels = { shard_set: String(shardSet), replica: id };
     i.quorate_router_replica_is_up.with(labels).set(problem === undefined ? 1 : 0);
-    i.quorate_router_sent_samples_total.with(labels).value = route.sentSamples;
-    i.quorate_router_backlog_bytes.with(labels).set(route.backlogBytes);
-    i.quorate_router_dropped_samples_total.with(labels).value = route.droppedSamples;
+    i.quorate_router_sent_samples_total.with(labels).value = sentSamples;
   }
 }

@@ -95,13 +95,6 @@ export class Status {
         bytes: queue?.sizeBytes,
         ageSeconds: (queue?.ageMillis ?? 0) / 1_000,
       },
-      comparison: {
-        flushes: 0,
-        differingFlushes: 0,
-        differingInARow: 0,
-        adoptedTotals: 0,
-        restartedTotals: 0,
-      },
       leftOut: [],
       budgets: state?.budgets.status(this.#sources.labelOf),
       budgetTotal: state?.budgets.total,

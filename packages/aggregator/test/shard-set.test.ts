@@ -291,20 +291,42 @@ test("a leader gives its state to no follower that has missed its move to anothe
   assert.deepEqual(value, [{ kind: "refused", reason: "it is not in shard set 0" }]);
 });
 
-test("a leader refuses a follower of an earlier release, and goes on without it", async () => {
-  const { world, a, b } = await createPair();
-  const files = b.kill();
-  const follow: Peers["follow"] = async (...given) => {
-    const { write, messages } = await world.peers.follow(...given);
-    return { messages, write: (message) => write({ ...message, version: 3 } as typeof message) };
-  };
-  const earlier = world.launch("b", { files, peers: { follow } });
-  await world.wait(3);
-  assert.deepEqual(a.replica.shardSet?.keys.stored?.members, [a.replica.log?.replica]);
-  assert.deepEqual([a.replica.isReady, earlier.replica.isReady], [true, false]);
-  const upgraded = await world.start("b", { files: earlier.kill() });
-  assert.equal(upgraded.replica.isReady, true);
-});
+for (const [version, advice] of [
+  [3, /this replica runs a release before 0\.6\.0: a rolling upgrade goes from/],
+  [4, /upgrade this replica too/],
+] as const)
+  test(`a leader refuses a follower with version ${version} of the log, and goes on without it`, async () => {
+    const { world, a, b } = await createPair();
+    const files = b.kill();
+    const follow: Peers["follow"] = async (...given) => {
+      const { write, messages } = await world.peers.follow(...given);
+      return { messages, write: (message) => write({ ...message, version } as typeof message) };
+    };
+    const earlier = world.launch("b", { files, peers: { follow } });
+    await world.wait(3);
+    assert.deepEqual(a.replica.shardSet?.keys.stored?.members, [a.replica.log?.replica]);
+    assert.deepEqual([a.replica.isReady, earlier.replica.isReady], [true, false]);
+    assert.match(earlier.replica.shardSet?.problem ?? "", advice);
+    const upgraded = await world.start("b", { files: earlier.kill() });
+    assert.equal(upgraded.replica.isReady, true);
+  });
+
+for (const [version, isAdmitted] of [
+  [3, false],
+  [4, true],
+] as const)
+  test(`a follower ${isAdmitted ? "follows" : "refuses"} a leader with version ${version} of the log`, async () => {
+    const { world, a, b } = await createPair();
+    const config = a.replica.log?.state.config;
+    assert.ok(config);
+    a.replica.leadership?.leader.append({ kind: "config", config: { ...config, version } });
+    await world.wait(8);
+    assert.deepEqual([a.replica.isReady, b.replica.isReady], [true, isAdmitted]);
+    assert.equal(
+      /it runs a release before 0\.6\.0/.test(b.replica.shardSet?.problem ?? ""),
+      !isAdmitted,
+    );
+  });
 
 test("the next owner of a shard learns the types of metrics from the former one", async () => {
   const world = new Replicas();

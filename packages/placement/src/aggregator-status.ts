@@ -70,15 +70,6 @@ export interface AggregatorStatus {
     readonly bytes?: number | undefined;
     readonly ageSeconds?: number;
   };
-  /** @deprecated All counts are 0: replicas share one log, and cannot differ. */
-  readonly comparison?: Readonly<
-    Record<
-      "flushes" | "differingFlushes" | "differingInARow" | "adoptedTotals" | "restartedTotals",
-      number
-    >
-  >;
-  /** The increases of long gaps that an instance of 0.4.0 or 0.5.0 has left out. */
-  readonly leftOut?: readonly LeftOutStatus[];
   /** The labels that explode anywhere in the cluster. */
   readonly explosions?: readonly Explosion[] | undefined;
   /** The pools of all budgets. */
@@ -140,15 +131,6 @@ export interface PoolStatus {
         readonly label: string;
       }
     | undefined;
-}
-
-/** The increases that were left out of a metric's outputs, because they built up in gaps. */
-export interface LeftOutStatus {
-  readonly metric: string;
-  /** The sum since the instance started. */
-  readonly increase: number;
-  /** The end of the last window that left some out, in Unix milliseconds. */
-  readonly lastMillis: number;
 }
 
 /** How an instance stands between its senders and receivers. */

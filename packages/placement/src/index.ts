@@ -9,11 +9,9 @@ export type {
   PoolStatus,
   ReceiverStatus,
 } from "./aggregator-status.ts";
-export { encodeCandidate } from "./candidates.ts";
 export {
   addInstances,
   createPlacement,
-  type PlacementOptions,
   removeInstances,
   replaceInstances,
   type SwitchOptions,
@@ -23,21 +21,18 @@ export { placementProblems } from "./check-placement.ts";
 export {
   InstanceNotPlacedError,
   InvalidPlacementError,
-  PlacementChangeUnknownError,
   PlacementConflictError,
   PlacementError,
   PlacementExistsError,
   PlacementNotFoundError,
   PlacementVersionNotFoundError,
-  UnreadablePlacementError,
 } from "./errors.ts";
-export { groupShards, type ShardGroup } from "./group-shards.ts";
+export { groupShards } from "./group-shards.ts";
 export { isKeptByAggregators, isShardSetState } from "./past-rows.ts";
 export {
   type PlacementChangeOptions,
   type PlacementEdit,
   PlacementStore,
-  type PlacementStoreOptions,
   shardSetPrefix,
   type StoredPlacement,
 } from "./placement-store.ts";
@@ -52,7 +47,7 @@ export {
   type ShardState,
   splitHistogramsWarning,
 } from "./placement.ts";
-export { presencePrefix, routerPrefix } from "./presence.ts";
+export { encodeCandidate, presencePrefix, routerPrefix } from "./presence.ts";
 export { redactStatus } from "./redact-status.ts";
 export type { RouterStatus, RouteStatus } from "./router-status.ts";
 export { inSyncPart, leaderPart, sentPart } from "./row-names.ts";

@@ -13,7 +13,6 @@ import {
 import { RuleStore } from "@quorate/rule-store";
 import { type Clock, sleep } from "@quorate/platform";
 
-import { checkHeirs, fitToCandidates } from "./candidates.ts";
 import {
   createPlacement,
   defaultLeadMillis,
@@ -21,6 +20,7 @@ import {
   type SwitchOptions,
 } from "./change-placement.ts";
 import {
+  InvalidPlacementError,
   PlacementChangeUnknownError,
   PlacementConflictError,
   PlacementExistsError,
@@ -28,10 +28,12 @@ import {
   PlacementVersionNotFoundError,
   UnreadablePlacementError,
 } from "./errors.ts";
+import { checkHeirs } from "./heirs.ts";
 import { settle, type NewInstance, type Placement } from "./placement.ts";
 import { routerPrefix } from "./presence.ts";
 import { defaultAggregatorPrefix, inSyncPart, placementPart, sentPart } from "./row-names.ts";
 import { decodePlacement, encodePlacement } from "./stored-form.ts";
+import { otherWorkersProblem } from "./workers.ts";
 
 /** Options of {@link PlacementStore}. */
 export interface PlacementStoreOptions extends Omit<SwitchOptions, "nowMillis" | "windowMillis"> {
@@ -228,7 +230,8 @@ export class PlacementStore {
     for (let attempt = 1; ; attempt += 1) {
       this.#checkVersion(present, options);
       const before = present && this.#read(present);
-      const placement = await this.#fit(make(before), before?.placement, callOptions);
+      const placement = make(before);
+      if (before === undefined) await this.#checkWorkers(callOptions);
       const version = (present?.version ?? 0) + 1;
       if (isDryRun) return { placement, version, revision: present?.modRevision ?? 0 };
       const result = await this.#write(present, placement, callOptions);
@@ -306,19 +309,11 @@ export class PlacementStore {
     return kvs.length === 0 ? defaultLeadMillis : routedLeadMillis;
   }
 
-  /** Consults the running instances if a placement begins to keep histograms whole. */
-  async #fit(
-    placement: Placement,
-    before: Placement | undefined,
-    options: CallOptions,
-  ): Promise<Placement> {
-    if (
-      placement.wholeHistogramsMillis === undefined ||
-      before?.wholeHistogramsMillis !== undefined
-    )
-      return placement;
+  /** Refuses a first placement while an aggregator runs with several workers. */
+  async #checkWorkers(options: CallOptions): Promise<void> {
     const { kvs } = await this.client.range({ prefix: `${this.prefix}shard-sets/` }, options);
-    return fitToCandidates(placement, kvs, before === undefined);
+    const problem = otherWorkersProblem(kvs, 1);
+    if (problem !== undefined) throw new InvalidPlacementError("create a placement", [problem]);
   }
 
   #now(): number {

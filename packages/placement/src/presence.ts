@@ -12,3 +12,13 @@ export function presencePrefix(prefix: string): string {
 export function routerPrefix(prefix: string): string {
   return `${prefix}routers/`;
 }
+
+/**
+ * The value of an instance's key in the election of its shard set. Without `wholeHistograms`, the
+ * tools of 0.6.0 would create a placement that is sharded by series.
+ *
+ * @param replica - The name of its log.
+ */
+export function encodeCandidate(id: string, url: string, replica: string): string {
+  return JSON.stringify({ id, url, wholeHistograms: true, replica });
+}

@@ -5,14 +5,13 @@ import type { AggregatorStatus } from "./aggregator-status.ts";
  * receiver's response.
  */
 export function redactStatus(status: AggregatorStatus, hidden: string): AggregatorStatus {
-  const { receivers, warnings = [], leftOut = [], rules = {} } = status;
+  const { receivers, warnings = [], rules = {} } = status;
   const { unreadable = [], lost, lastLateChange } = rules;
   return {
     ...status,
     windowsWaitFor: status.windowsWaitFor && hidden,
     lateSenders: status.lateSenders?.map((each) => ({ ...each, sender: hidden })),
     passed: status.passed?.map((each) => ({ ...each, rule: hidden, metrics: [] })),
-    leftOut: leftOut.map((each) => ({ ...each, metric: hidden })),
     budgets: status.budgets?.map(({ pool, exceeded, ...rest }) => ({
       ...rest,
       budget: hidden,

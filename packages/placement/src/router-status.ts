@@ -29,11 +29,5 @@ export interface RouteStatus {
   /** Why the instance has not confirmed the last part. */
   readonly problem?: string | undefined;
   readonly isLeading: boolean;
-  /** @deprecated Always 0: a router keeps no samples. */
-  readonly backlogBytes: number;
   readonly sentSamples: number;
-  /** @deprecated Always 0: followers get their samples from the leader. */
-  readonly droppedSamples: number;
-  /** @deprecated Always absent. */
-  readonly lastDroppedMillis?: number | undefined;
 }

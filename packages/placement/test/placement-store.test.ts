@@ -8,7 +8,6 @@ import {
   type NewInstance,
   PlacementStore,
   removeInstances,
-  upgradePlacement,
 } from "@quorate/placement";
 
 import { lossy, SimulatedStore } from "../../rule-store/test/simulated-store.ts";
@@ -63,22 +62,6 @@ test("a first placement is refused while a running shard set has no replica that
   );
   await put("in-sync", '{"members":["a/1","b/1"]}');
   assert.equal((await world.settle(store.create([a, b, c], options))).version, 1);
-});
-
-test("histograms are kept whole only when no instance of an earlier release may be running", async () => {
-  const world = new SimulatedStore();
-  const store = new PlacementStore(world.connect());
-  const campaign = (key: string, value: string) =>
-    world.settle(store.client.put(`${store.prefix}shard-sets/1/leader/${key}`, value));
-  const upgrade = () => world.settle(store.change(upgradePlacement));
-  await campaign("1", JSON.stringify({ id: a.id, url: a.url }));
-  const created = await world.settle(store.create([a, b], options));
-  assert.equal(created.placement.wholeHistogramsMillis, undefined);
-  await assert.rejects(upgrade(), /"a" runs an earlier release.*"b" is not running/);
-  await campaign("1", encodeCandidate(a.id, a.url));
-  await campaign("2", encodeCandidate(b.id, b.url));
-  const { placement, version } = await upgrade();
-  assert.deepEqual([version, (placement.wholeHistogramsMillis ?? 0) > 0], [2, true]);
 });
 
 for (const loss of ["request", "response"] as const) {

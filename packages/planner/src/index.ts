@@ -35,4 +35,4 @@ export {
   withLabel,
 } from "./plan.ts";
 export { dropsSamples, planFor, type PlanOptions } from "./planner.ts";
-export { predict, type PredictedResult, type Prediction, type PredictOptions } from "./predict.ts";
+export { predict, type Prediction, type PredictOptions } from "./predict.ts";

@@ -242,10 +242,7 @@ export function dropsSamples({
  *
  * @param canDownsample - False if no mapping rule has an output for the series' type.
  */
-export function keepsSamples(
-  { existing, keepOriginal }: MatchResult,
-  canDownsample = true,
-): boolean {
+function keepsSamples({ existing, keepOriginal }: MatchResult, canDownsample = true): boolean {
   const stage = existing.at(-1);
   if (stage === undefined || stage.tombstoned) return true;
   const { result, pipelines } = applyDropPolicies(stage.pipelines);

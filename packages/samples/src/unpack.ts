@@ -1,23 +1,20 @@
-import * as zlib from "node:zlib";
+import { gunzipSync, zstdDecompressSync } from "node:zlib";
 import { InputError } from "./input-error.ts";
 import type { Scratch } from "./scratch.ts";
 import { uncompressSnappy } from "./snappy.ts";
-import { zstdFrames } from "./zstd-frames.ts";
 
 type Unpack = (
   bytes: Uint8Array,
   options: { readonly maxOutputLength: number; readonly scratch?: Scratch | undefined },
 ) => Uint8Array;
 
-/** The Zstandard decompressor; undefined before Node 22.15, which added it. */
-const unpackZstd = frameByFrame(toUnpack(Reflect.get(zlib, "zstdDecompressSync")));
-
-const unpackers: Readonly<Record<string, Unpack | undefined>> = {
+const unpackers: Readonly<Record<string, Unpack>> = {
   snappy: (bytes, { maxOutputLength, scratch }) =>
     uncompressSnappy(bytes, maxOutputLength, scratch && ((size) => scratch.take("unpacked", size))),
-  gzip: zlib.gunzipSync,
-  "x-gzip": zlib.gunzipSync,
-  zstd: unpackZstd,
+  gzip: gunzipSync,
+  "x-gzip": gunzipSync,
+  zstd: (bytes, { maxOutputLength }) =>
+    zstdDecompressSync(bytes, { maxOutputLength, rejectGarbageAfterEnd: true }),
   identity: (bytes) => bytes,
 };
 
@@ -36,8 +33,7 @@ export function unpack(
 ): Uint8Array {
   const unpacker = Object.hasOwn(unpackers, encoding) ? unpackers[encoding] : undefined;
   if (unpacker === undefined) {
-    const known = `snappy, gzip${unpackZstd === undefined ? "" : ", zstd"} or identity`;
-    const problem = `content-encoding is "${encoding}", expected ${known}`;
+    const problem = `content-encoding is "${encoding}", expected snappy, gzip, zstd or identity`;
     throw new InputError("samples", problem, { status: 415 });
   }
   let unpacked: Uint8Array | undefined;
@@ -54,21 +50,4 @@ export function unpack(
     throw new InputError("samples", problem, { status: 413 });
   }
   return unpacked;
-}
-
-function frameByFrame(unpackFrame: Unpack | undefined): Unpack | undefined {
-  if (unpackFrame === undefined) return undefined;
-  return (bytes, { maxOutputLength }) => {
-    let left = maxOutputLength;
-    const parts = zstdFrames(bytes).map((frame) => {
-      const part = unpackFrame(frame, { maxOutputLength: Math.max(left, 1) });
-      left -= part.length;
-      return part;
-    });
-    return Buffer.concat(parts);
-  };
-}
-
-function toUnpack(value: unknown): Unpack | undefined {
-  return typeof value === "function" ? (value as Unpack) : undefined;
 }

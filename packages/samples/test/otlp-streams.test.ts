@@ -5,8 +5,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fc } from "../../../test/support/property.ts";
-import { decodeLabels } from "../src/labels.ts";
-import { listOtlpResources } from "../src/otlp/list-resources.ts";
 import { encode } from "./messages.ts";
 import { normalForm } from "./normal-form.ts";
 import { read } from "./read.ts";
@@ -100,14 +98,6 @@ test("promoted attributes become labels, unless the point has its own", () => {
       'target_info{job="shop",k8s_pod_name="a",zone="z"}',
     ],
   );
-  for (const [format, bytes] of encodings(given)) {
-    const input = { format, bytes, source: "", receivedMillis: 0, otlp: { promotedAttributes } };
-    const found = listOtlpResources(input).map(({ labels }) => decodeLabels(labels));
-    assert.deepEqual(
-      found.map((labels) => labels.map(({ value }) => value)),
-      [["shop", "a", "shop"]],
-    );
-  }
 });
 
 test("a counter keeps its start time, unless that equals the point's timestamp", () => {

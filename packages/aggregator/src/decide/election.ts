@@ -7,7 +7,7 @@
  * is in sync                                      when the leader resigns, dies, is silent or has lost the store
  * is not in sync                                  never: receivers may have results that its state lacks
  * has a state, and the shard set is new           at once, if it was in sync in the set that it comes from
- * has the state of a release without a log        at once, unless such a release or a replica that is in sync runs
+ * has the state of a release without a log        at once, unless a replica that is in sync runs
  * has no state                                    with nothing, once all that had one are gone for a minute
  * ```
  */
@@ -26,8 +26,6 @@ export interface ElectionView {
     | undefined;
   /** The replicas that have a key in the store. */
   readonly running: readonly string[];
-  /** The id of a running instance of a release without a log, if there is one. */
-  readonly earlierId?: string | undefined;
   /** Whether the leader has been silent for its TTL, or nothing listens at its address. */
   readonly isLeaderLost: boolean;
   /**
@@ -35,7 +33,7 @@ export interface ElectionView {
    * again.
    */
   readonly wasStoreSilent: boolean;
-  /** How long ago another member, or such an instance, was last seen running. */
+  /** How long ago another member was last seen running. */
   readonly aloneMillis: number;
   /** Whether this process has all committed entries of the terms that its log has led. */
   readonly hasClaimed: boolean;
@@ -97,12 +95,8 @@ export function othersOf({
 }
 
 export function nextAction(view: ElectionView): Action {
-  const { replica, set, log, earlierId } = view;
+  const { replica, set, log } = view;
   const others = othersOf(view);
-  if (earlierId !== undefined && others.length === 0 && set?.members.includes(replica) !== true) {
-    const remedy = "stop all replicas, and then start them with this release";
-    return { kind: "wait", obstacle: `${earlierId} runs a release before 0.3.0; ${remedy}` };
-  }
   if (set === undefined) return founding(view);
   if (!set.members.includes(replica) || (log.isIdle && log.isBehind))
     return others.length > 0 || !log.isIdle ? wait : outOfSync(view, set.members);

@@ -89,11 +89,6 @@ export interface RoutedPart {
    * set is.
    */
   readonly watermark?: Watermark | undefined;
-  /**
-   * The age of a router's held requests, ready or not. Only earlier releases, which lack
-   * watermarks, use it.
-   */
-  readonly heldMillis?: number | undefined;
   readonly revisions?: Revisions | undefined;
   /** Whether a sender that reorders its requests, such as vmagent, has been seen lately. */
   readonly expectsDisorder?: boolean | undefined;
@@ -112,7 +107,7 @@ export interface RoutedPart {
 export interface Receipt {
   /** Whether the instance that confirms is the leader itself. */
   readonly isLeading: boolean;
-  /** Whether all replicas that are in sync have the part. Release 0.2.0 confirms only for one. */
+  /** All replicas that are in sync have the part. Routers trust no receipt without this. */
   readonly isReplicated?: true;
   /** Whether the shard set runs without pass-through, and has no use for such samples. */
   readonly dropsOriginals?: boolean;

@@ -18,6 +18,7 @@ import type { Senders } from "../pipeline/senders.ts";
 import { logVersion } from "../storage/entry.ts";
 import type { TransferredState } from "../storage/saved-state.ts";
 import { decodeState } from "../storage/state-format.ts";
+import { isTooOld, tooOld } from "./door.ts";
 import type { InSyncSet } from "./in-sync.ts";
 import { Link } from "./link.ts";
 import type { LeaderMessage, Peer, Peers, Report } from "./peers.ts";
@@ -57,6 +58,8 @@ export class Follower {
    * leader's.
    */
   #matchedMillis = -Infinity;
+  /** Whether the leader's release is too old. Its next process begins another term. */
+  #isRefused = false;
   /** Reports this replica's progress to the leader; undefined without a connection. */
   #report: (() => void) | undefined;
 
@@ -97,7 +100,7 @@ export class Follower {
   async #run(): Promise<void> {
     const { log, timers, logger } = this.#dependencies;
     const { signal } = this.#closed;
-    for (let pauseMillis = 0; await sleep(timers, pauseMillis, signal);) {
+    for (let pauseMillis = 0; !this.#isRefused && (await sleep(timers, pauseMillis, signal));) {
       pauseMillis = tickMillis;
       // A replica that cannot write could acknowledge nothing. It reconnects once a checkpoint
       // repairs its journal.
@@ -108,7 +111,7 @@ export class Follower {
         pauseMillis = 0;
       } catch (error) {
         const problem = `Cannot follow ${redactUrl(this.#leader.url)}: ${messageOf(error)}`;
-        if (this.problem === undefined && !signal.aborted)
+        if ((this.problem === undefined || this.#isRefused) && !signal.aborted)
           logger.warn("Cannot follow the leader", { problem });
         // A connection that has worked is opened again at once, which shows whether the leader has
         // died.
@@ -196,6 +199,10 @@ export class Follower {
       senders.note(entry);
       senders.tally.addReplayed(entry.source, entry.samples);
     } else if (message.kind === "heartbeat") {
+      // A leader tells its version only in its log.
+      const { config } = log.state;
+      this.#isRefused = config !== undefined && isTooOld(config.version);
+      if (this.#isRefused) throw new Error(tooOld("it"));
       this.problem = undefined;
       this.#matchedMillis = senders.clock.monotonicMillis();
       log.tail.trim(message.baseIndex);

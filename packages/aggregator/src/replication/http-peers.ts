@@ -16,7 +16,7 @@ import type { ConnectionOptions } from "node:tls";
 import type { Client } from "@quorate/client";
 import { type Access, type Call, HttpError, type Route, route } from "@quorate/http";
 import { createTicket, shardSetPrefix } from "@quorate/placement";
-import { type Clock, messageOf, parseFields } from "@quorate/platform";
+import { messageOf, parseFields } from "@quorate/platform";
 import { NotReadyError } from "../model/not-ready-error.ts";
 import type { Receipt, Refusal, RoutedPart } from "../model/routed-part.ts";
 import { patienceMillis } from "../model/times.ts";
@@ -31,6 +31,7 @@ import {
   statePath,
   StatusError,
 } from "../storage/state-transfer.ts";
+import { tooOld } from "./door.ts";
 import type {
   Connection,
   FollowerMessage,
@@ -39,7 +40,6 @@ import type {
   Peers,
   StateQuery,
 } from "./peers.ts";
-import { encodeHead, headReader } from "./stored-part.ts";
 
 const partsPath = "/api/v1/routed";
 const logPath = "/api/v1/log";
@@ -82,9 +82,7 @@ export function httpPeers(
     try {
       return await openRequest(new URL(path, peer.url), options);
     } catch (error) {
-      if (!(error instanceof StatusError)) throw error;
-      if (error.status === 404) throw new EarlierReleaseError();
-      if (error.status !== 401) throw error;
+      if (!(error instanceof StatusError) || error.status !== 401) throw error;
       tickets.delete(key);
       if (known === undefined) throw error;
       return await open(peer, path, signal, method);
@@ -93,7 +91,7 @@ export function httpPeers(
   return {
     connect: async (peer, signal) => {
       const { request, response } = await open(peer, partsPath, signal);
-      return new PartStream(request, response.setEncoding("utf8"), client.runtime.clock);
+      return new PartStream(request, response.setEncoding("utf8"));
     },
     follow: async (peer, signal) => {
       const { request, response } = await open(peer, logPath, signal);
@@ -118,12 +116,6 @@ export function httpPeers(
   };
 }
 
-/** The problem with an instance that has no log. */
-export class EarlierReleaseError extends Error {
-  override readonly message =
-    "it runs an earlier release, expected the instances to be upgraded first";
-}
-
 function pathOf(query: StateQuery): string {
   if (query.kind === "state") return statePath;
   if (query.kind === "places") return `${placesPath}?places=${query.places}`;
@@ -137,19 +129,17 @@ function pathOf(query: StateQuery): string {
 class PartStream implements Connection<RoutedPart, Receipt | Refusal> {
   readonly messages: AsyncIterable<Receipt | Refusal>;
   readonly #request: Writable;
-  readonly #clock: Clock;
   /** The frames of the parts that wait, in two chunks each. */
   #waiting: Uint8Array[] = [];
   #dueResponses = 0;
 
-  constructor(request: Writable, response: AsyncIterable<string>, clock: Clock) {
+  constructor(request: Writable, response: AsyncIterable<string>) {
     this.#request = request;
-    this.#clock = clock;
     this.messages = this.#read(response);
   }
 
   write({ compressed, ...rest }: RoutedPart): void {
-    const head = Buffer.from(`00000000${encodeHead(rest, this.#clock)}`);
+    const head = Buffer.from(`00000000${JSON.stringify(rest)}`);
     head.writeUInt32LE(head.length - 4 + compressed.length, 0);
     head.writeUInt32LE(head.length - 8, 4);
     this.#waiting.push(head, compressed);
@@ -201,11 +191,7 @@ export interface PeerService {
  * The routes at which an instance accepts parts, and streams its log.
  * @param peer - From {@link peerAccess}.
  */
-export function peerRoutes(
-  peer: Access<unknown>,
-  service: PeerService,
-  clock: Clock,
-): readonly Route[] {
+export function peerRoutes(peer: Access<unknown>, service: PeerService): readonly Route[] {
   // Only tickets are admitted: parts skip the checks of a sender's credentials and of its labels.
   const access: Access<unknown> = {
     name: "router",
@@ -222,18 +208,13 @@ export function peerRoutes(
       methods: ["POST"],
       path: partsPath,
       access,
-      handle: (call) => serveParts(call, service, clock),
+      handle: (call) => serveParts(call, service),
     }),
     route({ methods: ["POST"], path: logPath, access, handle: (call) => serveLog(call, service) }),
   ];
 }
 
-async function serveParts(
-  { request, response }: Call,
-  service: PeerService,
-  clock: Clock,
-): Promise<void> {
-  const toHead = headReader(request.socket.remoteAddress ?? "", clock);
+async function serveParts({ request, response }: Call, service: PeerService): Promise<void> {
   response.writeHead(200, { "content-type": "application/x-ndjson" }).flushHeaders();
   let responded: Promise<void> = Promise.resolve();
   try {
@@ -241,14 +222,16 @@ async function serveParts(
       for (const frame of response.writableEnded ? [] : frames) {
         const headEnd = 4 + frame.readUInt32LE(0);
         const fields = parseFields(frame.toString("utf8", 4, headEnd));
-        const part = { ...toHead(fields), compressed: frame.subarray(headEnd) };
-        const outcome = service.writePart(part).catch(refusalOf);
+        const part = toPart(fields, frame.subarray(headEnd));
+        // Without a watermark, windows would close before the caller's samples have arrived.
+        const isRefused = !part.watermark && (part.samples ?? part.windowsMillis) !== undefined;
+        const outcome = isRefused
+          ? { error: tooOld("the caller"), isFinal: true }
+          : service.writePart(part).catch(refusalOf);
         responded = responded.then(async () => {
           const line = await outcome;
           if (!response.writableEnded) response.write(`${JSON.stringify(line)}\n`);
-          // A router of release 0.2.0 names itself, and expects the connection to end with a
-          // refusal.
-          if ("error" in line && "router" in fields) response.end();
+          if (isRefused) response.end();
         });
       }
     }
@@ -334,10 +317,17 @@ function isTicket(authorization = ""): boolean {
   return /^Ticket \w+$/.test(authorization);
 }
 
+function toPart(head: object, compressed: Uint8Array): RoutedPart {
+  if (!Number.isInteger(Reflect.get(head, "shardSet")))
+    throw new TypeError("The part names no shard set");
+  return { ...head, compressed } as RoutedPart;
+}
+
 function toResponse(fields: object): Receipt | Refusal {
   if (typeof Reflect.get(fields, "error") === "string") return fields as Refusal;
-  if (typeof Reflect.get(fields, "isLeading") === "boolean") return fields as Receipt;
-  throw new TypeError("The line is no receipt");
+  if (typeof Reflect.get(fields, "isLeading") !== "boolean")
+    throw new TypeError("The line is no receipt");
+  return "isReplicated" in fields ? (fields as Receipt) : { error: tooOld("it") };
 }
 
 function toMessage<Message extends { readonly kind: string }>(json: Buffer): Message {

@@ -35,7 +35,7 @@ export interface Candidate {
   readonly key: string;
   readonly id: string;
   readonly url: string;
-  /** The name of its log; undefined for an instance of release 0.2.0 or earlier. */
+  /** The name of its log; undefined for an instance that is too old to have one. */
   readonly replica: string | undefined;
   readonly createRevision: number;
 }

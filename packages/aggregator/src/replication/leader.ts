@@ -22,6 +22,7 @@ import type { Senders } from "../pipeline/senders.ts";
 import type { Term } from "../pipeline/term.ts";
 import { type Entry, logVersion } from "../storage/entry.ts";
 import { transferSilenceMillis } from "../storage/state-transfer.ts";
+import { isTooOld, tooOld } from "./door.ts";
 import type { InSyncSet, SetKeys } from "./in-sync.ts";
 import type { FollowerMessage, LeaderMessage, Report } from "./peers.ts";
 import type { StoreWatch } from "./store-watch.ts";
@@ -218,9 +219,10 @@ export class Leader implements Term {
     // them.
     if ((hello.version ?? 0) < logVersion) {
       for (const each of this.#followers) if (each.replica === hello.replica) this.#forget(each);
-      return yield [
-        { kind: "refused", reason: "it runs a later release; upgrade this replica too" },
-      ];
+      const reason = isTooOld(hello.version)
+        ? tooOld("this replica")
+        : "it runs a later release; upgrade this replica too";
+      return yield [{ kind: "refused", reason }];
     }
     const connection = new AbortController();
     const follower = this.#connect(hello, connection);

@@ -263,7 +263,7 @@ export class Leadership {
       const older = keys.candidates.filter(({ createRevision }) => createRevision < revision);
       try {
         if (log.diskProblem !== undefined) await this.resign();
-        // Tools and instances of earlier releases treat the owner of the oldest key as the leader.
+        // Tools treat the owner of the oldest key as the leader.
         if (older.length > 0) await keys.delete(older, signal);
       } catch (error) {
         if (!(error instanceof EtcdError)) throw error;

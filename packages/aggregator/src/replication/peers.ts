@@ -30,14 +30,12 @@ export interface Report extends Position {
  * leader's.
  */
 export type FollowerMessage =
-  /**
-   * `leaderTerm` and `shardSet` identify the leader that the follower wants to follow. Earlier
-   * releases send neither a shard set nor a log version.
-   */
+  /** `leaderTerm` and `shardSet` identify the leader that the follower wants to follow. */
   | ({
       readonly kind: "hello";
       readonly leaderTerm: number;
       readonly shardSet?: number;
+      /** The follower's `logVersion`. */
       readonly version?: number;
     } & Report)
   | ({ readonly kind: "confirm" } & Report)

@@ -223,8 +223,6 @@ export class Replica {
     this.watch.hear(part.revisions);
     if (part.shardSet !== this.#place.shardSet)
       throw new NotReadyError(`this instance is not in shard set ${part.shardSet}`);
-    // A follower of 0.3.0 sends no watermark, so this replica's entrance provides one instead.
-    if (part.watermark === undefined && part.samples !== undefined) this.#entrance.isUsed = true;
     const receipt = await this.#submit(part, requestMillis);
     return part.revisions === undefined ? receipt : { ...receipt, revisions: this.watch.revisions };
   }

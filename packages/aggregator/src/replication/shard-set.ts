@@ -14,6 +14,7 @@ import { NotReadyError } from "../model/not-ready-error.ts";
 import type { Receipt, RoutedPart } from "../model/routed-part.ts";
 import { requestMillis, tickMillis } from "../model/times.ts";
 import { Candidacy, type CandidacyOptions } from "./candidacy.ts";
+import { tooOld } from "./door.ts";
 import { Follower } from "./follower.ts";
 import { type InSyncSet, SetKeys, type SetKeysOptions } from "./in-sync.ts";
 import {
@@ -282,21 +283,21 @@ export class ShardSet {
     const { log, watch } = this.#dependencies;
     if (this.candidacy.own === undefined || watch.isAway || log.diskProblem !== undefined)
       return undefined;
-    const past = this.keys.known === undefined ? await this.#readPast() : undefined;
+    if (this.keys.known !== undefined) return await this.#carryOut(nextAction(this.#view()));
+    // An instance without a log would go on sending beside the first leader that has one.
+    const old = this.keys.candidates.find(({ replica }) => replica === undefined);
+    if (old !== undefined) throw new Error(tooOld(old.id));
+    const past = await this.#readPast();
     return await this.#carryOut(nextAction({ ...this.#view(), past }));
   }
 
   #view(): ElectionView {
     const { client, log } = this.#dependencies;
-    const { id, url, shardSet, ttlSeconds } = this.#options;
+    const { shardSet, ttlSeconds } = this.#options;
     const { known: set, candidates } = this.keys;
     const { replica, isEmpty, isIdle } = log;
     const nowMillis = client.runtime.clock.monotonicMillis();
     const running = candidates.flatMap((each) => each.replica ?? []);
-    const earlierId = candidates.find(
-      (each) => each.replica === undefined && (each.id !== id || each.url !== url),
-    )?.id;
-    if (earlierId !== undefined) this.#heldMillis = nowMillis;
     if (othersOf({ replica, set, running }).length > 0) {
       this.#heldMillis = nowMillis;
       this.#obstacle = undefined;
@@ -314,7 +315,6 @@ export class ShardSet {
       replica,
       set,
       running,
-      earlierId,
       isLeaderLost: silentMillis >= ttlSeconds * 1_000 || this.#follower?.isGone === true,
       wasStoreSilent: nowMillis - storeMillis < ttlSeconds * 1_000,
       aloneMillis: nowMillis - this.#heldMillis,

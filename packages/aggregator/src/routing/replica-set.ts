@@ -8,7 +8,6 @@ import { type Logger, messageOf, redactUrl } from "@quorate/platform";
 import type { InputCounts } from "@quorate/samples";
 import { NotReadyError } from "../model/not-ready-error.ts";
 import type { Receipt, RoutedPart } from "../model/routed-part.ts";
-import { EarlierReleaseError } from "../replication/http-peers.ts";
 import type { Link } from "../replication/link.ts";
 import type { StoreWatch } from "../replication/store-watch.ts";
 
@@ -19,8 +18,6 @@ export class Route {
    * Why the instance has not confirmed the last part; undefined if it has, or has not been tried.
    */
   problem: string | undefined;
-  /** Whether the problem is that the instance runs a release without a log. */
-  isEarlierRelease = false;
   /** The last receipt, while the instance confirms parts. */
   receipt: Receipt | undefined;
   readonly #logger: Logger;
@@ -42,8 +39,6 @@ export class Route {
       problem: this.problem,
       isLeading: this.receipt?.isLeading === true,
       sentSamples: this.#sentSamples,
-      backlogBytes: 0,
-      droppedSamples: 0,
     };
   }
 
@@ -53,11 +48,8 @@ export class Route {
     const response = await this.link.send(part).catch((error: unknown) => ({
       error: error instanceof NotReadyError ? error.cause : error,
     }));
-    const receipt = "error" in response || response.isReplicated !== true ? undefined : response;
-    const failure =
-      "error" in response ? response.error : receipt ? undefined : new EarlierReleaseError();
-    const problem = receipt ? undefined : messageOf(failure);
-    this.isEarlierRelease = failure instanceof EarlierReleaseError;
+    const receipt = "error" in response ? undefined : response;
+    const problem = "error" in response ? messageOf(response.error) : undefined;
     if (problem !== undefined && this.problem === undefined)
       this.#logger.warn("An instance is down", { id, problem });
     if (problem === undefined && this.problem !== undefined)

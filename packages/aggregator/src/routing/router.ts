@@ -106,10 +106,7 @@ export class Router {
     if (problem !== undefined) return problem;
     if (this.#tasks.length === 0 || this.#closed.signal.aborted || !this.watch.isCurrent())
       return "this router is starting or stopping";
-    const isEarlier = ({ routes }: ReplicaSet): boolean =>
-      routes.length > 0 && routes.every((route) => route.isEarlierRelease);
-    const earlier = [...this.#sets.values()].find(isEarlier);
-    if (earlier !== undefined || placement === undefined) return earlier?.problem;
+    if (placement === undefined) return undefined;
     if ((placement.placement.wholeHistogramsMillis ?? Infinity) <= this.#clock.wallMillis())
       return undefined;
     return 'the placement is from an earlier release, expected "quoratectl aggregator placement upgrade"';
@@ -399,12 +396,7 @@ export class Router {
       // count on it.
       const isReady = this.problem === undefined;
       if (isReady) this.#readyMillis = watermark.sentMillis;
-      const part = {
-        ...(isReady && news),
-        heldMillis: watermark.heldMillis,
-        revisions,
-        compressed: noSamples,
-      };
+      const part = { ...(isReady && news), revisions, compressed: noSamples };
       for (const route of this.#routes())
         route.notify({ ...part, shardSet: route.link.target.shardSet });
     }

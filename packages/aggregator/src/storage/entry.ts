@@ -30,7 +30,7 @@ import {
 
 /**
  * Names the arithmetic by which this release turns entries into results. Raise it with every change
- * of that. No code asks for a certain version:
+ * of that. Only `door.ts` asks for a certain version:
  *
  * - A replica applies the entries of any other version in its own way, and goes on from the totals
  *   in their results; see `sent-results.ts`.

@@ -17,8 +17,6 @@ import { decodeState, encodeState } from "./state-format.ts";
 
 /** The HTTP path at which an instance serves its state. */
 export const statePath = "/api/v1/state";
-/** The path at which release 0.2.0 serves its totals. It is deprecated, and has none. */
-export const totalsPath = "/api/v1/state/totals";
 /**
  * The path at which an instance serves the series that budgets have admitted, for `?places=all` or
  * `direct`.

@@ -16,11 +16,6 @@ const alone = { running: ["b/1"] };
 const empty = log({ origin: "empty" });
 const fresh = { set: undefined };
 const [wait, claim] = [{ kind: "wait" }, { kind: "claim", followers: [] }] as const;
-const meetsEarlier = {
-  ...wait,
-  obstacle:
-    "a runs a release before 0.3.0; stop all replicas, and then start them with this release",
-};
 const waitsForState = { ...wait, obstacle: "this instance waits for the state of another replica" };
 const beginsEmpty = { ...claim, isEmpty: true } as const;
 
@@ -46,8 +41,6 @@ const table: readonly (readonly [string, Partial<ElectionView>, Action])[] = [
   ["its partner was, and it was not", { ...fresh, ...log({ origin: "other" }), past: { wasInSync: false, hasHeir: true } }, waitsForState],
   ["neither was", { ...fresh, ...log({ origin: "other" }), past: { wasInSync: false, hasHeir: false } }, { kind: "clear" }],
   ["the placement did not list it", { ...fresh, ...log({ origin: "unplaced" }) }, claim],
-  ["an earlier release leads", { ...fresh, earlierId: "a" }, meetsEarlier],
-  ["an earlier release leads again, after a downgrade", { ...ledBy("a/0", "b/0"), ...alone, earlierId: "a" }, meetsEarlier],
   ["it has led alone as an earlier release, after a downgrade", { ...ledBy("b/0"), ...alone, ...log({ isEarlier: true }) }, claim],
   ["it is upgraded while the upgraded leader is down", { ...ledBy("a/1"), ...alone, ...log({ isEarlier: true, isBehind: true }) }, { ...wait, obstacle: "this replica is out of sync, and waits for a" }],
 ];

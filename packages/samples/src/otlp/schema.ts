@@ -210,11 +210,3 @@ export const request: Message<"resourceMetrics"> = message([
   () => resourceMetrics,
   "repeated",
 ]);
-/** A reduced schema of the request, for reading the resources and skipping all metrics. */
-export const resourcesOfRequest: Message<"resourceMetrics"> = message([
-  1,
-  "resourceMetrics",
-  () => resourceAlone,
-  "repeated",
-]);
-const resourceAlone = message([1, "resource", () => resource]);
