@@ -25,6 +25,7 @@ import {
   url,
   withListenTls,
 } from "@quorate/program";
+import { defaultLatenessMillis, formatMillis } from "@quorate/rules";
 import { aloneId, aloneProblems, ownEndpoint } from "./alone/settings.ts";
 import { defaultMaxSeries, roomOfProcess } from "./capacity.ts";
 import { type CountOptions, countProblems, countSettings } from "./counts/count-settings.ts";
@@ -147,7 +148,7 @@ Let Prometheus write to one URL in front of them, or to a router.
     }),
     latenessMillis: duration({
       flag: "lateness",
-      default: "15s",
+      default: formatMillis(defaultLatenessMillis),
       range: ["100ms", "24h"],
       help: "how long after its end a window waits for samples at most",
     }),
