@@ -114,7 +114,7 @@ test("an instance that responds with 503, or whose request is aborted late, is a
   // The clock stands still, so that no avoidance ends.
   let nowMillis = performance.now();
   const clock = { monotonicMillis: () => nowMillis, wallMillis: Date.now };
-  await using client = ofClient.connect({ endpoints: member.endpoint, runtime: { clock } });
+  await using client = all.connect({ endpoints: member.endpoint, runtime: { clock } });
   await using app = await all.join({ client, calls: ["mixed"], deadlineMillis: 60_000 });
   const reached = async (): Promise<readonly number[]> => {
     ports.length = 0;
@@ -144,7 +144,7 @@ test("a request that its caller gives up or spoils does not count against an ins
   // The clock moves only when told, so that no avoidance ends.
   let nowMillis = performance.now();
   const clock = { monotonicMillis: () => nowMillis, wallMillis: Date.now };
-  await using client = ofClient.connect({ endpoints: member.endpoint, runtime: { clock } });
+  await using client = all.connect({ endpoints: member.endpoint, runtime: { clock } });
   await using app = await all.join({ client, zone: "a", calls: ["zoned"], deadlineMillis: 60_000 });
   const near = service.instances[0]?.app.registration?.instance.address;
   const isNear = async () => new URL((await app.fetch("http://zoned/")).url).host === near;
@@ -251,7 +251,7 @@ test("a caller's calls are below its span, and those in the background are not",
     void app.lead("traced-leader", () => led.resolve());
     return Promise.all([app.followRules(), led.promise]);
   });
-  await using other = ofClient.connect({ endpoints: member.endpoint });
+  await using other = all.connect({ endpoints: member.endpoint });
   const { key } = app.registration ?? assert.fail();
   await other.delete(key);
   while ((await other.get(key)) === undefined);
