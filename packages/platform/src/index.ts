@@ -66,8 +66,6 @@ export {
 export { codeOf, type Fields, messageOf, parseFields, toFields } from "./untyped.ts";
 export { Backoff, backoffMillis } from "./waiting/backoff.ts";
 export { Deadline } from "./waiting/deadline.ts";
-export { type Deferred, deferred } from "./waiting/deferred.ts";
-export { LinkedSignal } from "./waiting/linked-signal.ts";
 export { onAbort } from "./waiting/on-abort.ts";
 export { randomMillis } from "./waiting/random-millis.ts";
 export { nextTurn, sleep } from "./waiting/sleep.ts";
