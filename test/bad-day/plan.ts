@@ -103,7 +103,7 @@ export const scenarios: Readonly<Record<string, (random: SeededRandom) => Scenar
     const witnesses = { ...usualWitnesses, reports };
     return {
       hosts,
-      beginsWithRelease: "bdfbae34",
+      beginsWithRelease: "d54901d7",
       steps: [upgrade, ...random.shuffle(steps)],
       witnesses,
     };

@@ -1,4 +1,7 @@
-/** Clusters of earlier releases are upgraded one member at a time, while clients write (M6, P8). */
+/**
+ * A cluster of the previous release is upgraded one member at a time, while clients write. Earlier
+ * releases are refused, and are upgraded with all members stopped (M6, P8).
+ */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { rm, writeFile } from "node:fs/promises";
@@ -18,61 +21,51 @@ function as(programs: string) {
   return { wrapper: ["sh", "-c", `shift 2; exec "$0" "$@"`, `${programs}/quorate`] };
 }
 
-for (const commit of ["c800079", "bcf8506"])
-  test(`a rolling upgrade from ${commit}, and one member back, loses nothing`, async () => {
+/** Before 0.2.0, and 0.4.0, the last whose members can be told from those of 0.6.0. */
+for (const commit of ["c800079", "bcf8506", "4647693e"])
+  test(`members of ${commit} are refused, and an upgrade with all stopped loses nothing`, async () => {
     const earlier = as(await buildRelease(commit));
     await using cluster = await ClusterProcesses.create(3, { flags: ["--snapshot-count=200"] });
     await Promise.all(cluster.members.map((member) => member.start(earlier)));
     await using load = new Load("upgraded", cluster.endpoints);
-    await using client = connect({ endpoints: [cluster.member(0).endpoint] });
-    const restart = async (member: MemberProcess, options = {}): Promise<void> => {
+    await load.acknowledged(20);
+
+    const first = cluster.member(0);
+    await first.stop();
+    // It becomes ready only when the others have been upgraded.
+    const started = first.start();
+    await first.logged(/refused member m1 .* a rolling upgrade goes from the previous release/);
+    await load.acknowledged(20);
+    const others = cluster.members.slice(1);
+    await Promise.all(others.map((member) => member.stop()));
+    await Promise.all([started, ...others.map((member) => member.start())]);
+    await load.acknowledged(20);
+    await cluster.member(2).logged(/members have the same data.*"members":3/);
+
+    await load.stop();
+    await checkLoad(cluster.endpoints, load);
+    assert.deepEqual((await statusOf(first)).errors, []);
+  });
+
+test("a rolling upgrade from 0.6.0, all the way back, and up again loses nothing", async () => {
+  const earlier = as(await buildRelease("d54901d7"));
+  await using cluster = await ClusterProcesses.create(3, { flags: ["--snapshot-count=200"] });
+  await Promise.all(cluster.members.map((member) => member.start(earlier)));
+  await using load = new Load("upgraded", cluster.endpoints);
+  for (const release of [{}, earlier, {}]) {
+    for (const member of cluster.members) {
       await member.stop();
       await load.acknowledged(20);
-      await member.start(options);
+      await member.start(release);
       await load.acknowledged(20);
-    };
-    const addRole = () => client.auth.roleAdd({ name: "web" }, { deadlineMillis: 60_000 });
-
-    await restart(cluster.member(0));
-    await assert.rejects(addRole(), /runs an older release/);
-    await restart(cluster.member(1));
-    await cluster.member(0).logged(/members have the same data.*"members":2/);
-    await restart(cluster.member(2));
-    await cluster.member(2).logged(/members have the same data.*"members":3/);
-
-    await restart(cluster.member(2), earlier);
-    await assert.rejects(addRole(), /member m2 runs an older release/);
-    // The older member applies the entry with which this start has the members compared.
-    await restart(cluster.member(1));
-    await restart(cluster.member(2));
-    await cluster.member(2).logged(/members have the same data.*"members":3/);
-    await addRole();
-
-    await load.stop();
-    await checkLoad(cluster.endpoints, load);
-    assert.deepEqual((await statusOf(cluster.member(0))).errors, []);
-  });
-
-for (const commit of ["4647693e", "bdfbae34", "d54901d7"])
-  test(`a rolling upgrade from ${commit}, all the way back, and up again loses nothing`, async () => {
-    const earlier = as(await buildRelease(commit));
-    await using cluster = await ClusterProcesses.create(3, { flags: ["--snapshot-count=200"] });
-    await Promise.all(cluster.members.map((member) => member.start(earlier)));
-    await using load = new Load("upgraded", cluster.endpoints);
-    for (const release of [{}, earlier, {}]) {
-      for (const member of cluster.members) {
-        await member.stop();
-        await load.acknowledged(20);
-        await member.start(release);
-        await load.acknowledged(20);
-      }
-      await cluster.member(2).logged(/members have the same data.*"members":3/);
     }
+    await cluster.member(2).logged(/members have the same data.*"members":3/);
+  }
 
-    await load.stop();
-    await checkLoad(cluster.endpoints, load);
-    assert.deepEqual((await statusOf(cluster.member(0))).errors, []);
-  });
+  await load.stop();
+  await checkLoad(cluster.endpoints, load);
+  assert.deepEqual((await statusOf(cluster.member(0))).errors, []);
+});
 
 test("newcomers that bcf8506 left without the restored data stop, though they are the majority", async () => {
   const programs = await buildRelease("bcf8506");
@@ -103,10 +96,8 @@ test("newcomers that bcf8506 left without the restored data stop, though they ar
     await member.start({ ...as(programs), flags });
   }
 
-  for (const member of cluster.members) {
-    await member.stop();
-    await member.start();
-  }
+  await Promise.all(cluster.members.map((member) => member.stop()));
+  await Promise.all(cluster.members.map((member) => member.start()));
   await restored.logged(/members m\d .*, m\d .* have other data than m0 .*"remedy"/);
   for (const member of newcomers) {
     await member.logged(/other data than m0/);

@@ -1,6 +1,5 @@
 export { toCommitted } from "./apply/applier.ts";
 export { type AutoCompaction, AutoCompactor } from "./auto-compactor.ts";
-export type { Feature } from "./comparison/report-exchange.ts";
 export { LastCopyError } from "./consensus/last-copy-error.ts";
 export { StaleDirectoryError } from "./consensus/stale-data-check.ts";
 export {

@@ -14,23 +14,12 @@
  * answers.
  */
 import type { TraceCaller } from "@quorate/platform";
-import {
-  toMemberId,
-  type MemberId,
-  type RaftStatus,
-  type SoftState,
-  type TransferResult,
-} from "@quorate/raft";
-import {
-  firstSequence,
-  type MemberRecord,
-  type RequestOutcome,
-  type StateMachine,
-} from "@quorate/state-machine";
+import { type MemberId, type RaftStatus, type SoftState, type TransferResult } from "@quorate/raft";
+import { firstSequence, type RequestOutcome, type StateMachine } from "@quorate/state-machine";
 import { Applier } from "./apply/applier.ts";
 import { EntryDispatcher } from "./apply/entry-dispatcher.ts";
 import { CorruptionCheck } from "./comparison/corruption-check.ts";
-import { ReportExchange, type Feature } from "./comparison/report-exchange.ts";
+import { ReportExchange } from "./comparison/report-exchange.ts";
 import { createRaft } from "./consensus/create-raft.ts";
 import { DivergenceCheck } from "./consensus/divergence-check.ts";
 import { LeaderHealth } from "./consensus/leader-health.ts";
@@ -307,23 +296,6 @@ export class Member {
   /** Calls back whenever {@link Member.isQuarantined} becomes true. */
   onQuarantine(listener: () => void): void {
     this.#corruptionCheck.onQuarantine(listener);
-  }
-
-  /**
-   * The other members that are not known to have a feature. One that has never started is left out:
-   * it has no release yet.
-   *
-   * @returns With each, whether it has said so; otherwise this process has not heard from it.
-   */
-  membersLacking(feature: Feature): readonly (MemberRecord & { readonly isOlder: boolean })[] {
-    return this.state.members.members.flatMap((member) => {
-      const report = this.#reports.of(toMemberId(member.id));
-      const isLacking =
-        report === undefined ? member.name !== "" : !report.features.includes(feature);
-      return isLacking && member.id !== this.memberId
-        ? [{ ...member, isOlder: report !== undefined }]
-        : [];
-    });
   }
 
   /** Requests on their way through the log. */

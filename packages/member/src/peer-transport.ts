@@ -97,13 +97,8 @@ export interface IncomingSnapshot {
   begin(message: Uint8Array): Promise<void>;
   /** Receives the next bytes; resolves when it is ready for more. */
   write(chunk: Uint8Array): Promise<void>;
-  /**
-   * All bytes have arrived: makes them durable and passes the message to consensus.
-   *
-   * @param sha256 - The sender's checksum of all bytes, unless the transport has compared one.
-   * @throws when the bytes that arrived have another one.
-   */
-  finish(sha256?: Uint8Array): Promise<void>;
+  /** All bytes have arrived intact: makes them durable and passes the message to consensus. */
+  finish(): Promise<void>;
   /** The stream broke: removes what has arrived. */
   abort(): Promise<void>;
 }

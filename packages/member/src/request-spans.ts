@@ -8,7 +8,7 @@
  *
  * The log holds no trace context, but it names each request by member and sequence number. So the
  * member that was called tells its peers the context of that number, before it sends the request.
- * It does so with a request of `leader-requests.ts`: an older release, or a member without tracing,
+ * It does so with a request of `leader-requests.ts`: a member without tracing
  * responds with "not the leader" and is not affected. If the message is lost, only spans are.
  */
 import { type Attributes, type Context, type Span, trace, TraceFlags } from "@opentelemetry/api";

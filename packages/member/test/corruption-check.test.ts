@@ -107,7 +107,7 @@ test("two members that differ both stop, until a third that missed the compariso
 });
 
 const plain: Digest = {
-  ...{ index: 1, revision: 1, authRevision: 1, keyCount: 1 },
+  ...{ index: 1, revision: 1, authRevision: 1, keyCount: 1, oldestKeys: [] },
   ...{ keys: "", leases: "", users: "", membership: "" },
 };
 
@@ -193,9 +193,6 @@ test("hasRestoredData tells a restore from damage that put a member ahead", () =
     assert.equal(hasRestoredData(digestOf(own), digestOf(other)), isRestored, what);
   assert.ok(hasRestoredData({ ...plain, authRevision: 5 }, plain), "the backup had only users");
   assert.ok(!hasRestoredData({ ...plain, authRevision: 5 }, { ...plain, authRevision: 4 }));
-  const earlier = { ...plain, revision: 9 };
-  assert.ok(hasRestoredData({ ...earlier, keyCount: 2 }, plain), "an earlier release, more keys");
-  assert.ok(!hasRestoredData(earlier, plain), "an earlier release, as many keys");
 });
 
 test("foundersOf finds the first members among those of all times", () => {

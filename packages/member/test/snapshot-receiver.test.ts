@@ -1,9 +1,9 @@
 import { FrameKind } from "@quorate/member";
 import assert from "node:assert/strict";
-import { createHash } from "node:crypto";
 import type { Socket } from "node:net";
 import { PassThrough } from "node:stream";
 import { test } from "node:test";
+import { crc32 } from "node:zlib";
 import { noopLogger } from "@quorate/platform";
 import { SimFileSystem } from "../../../test/support/sim/index.ts";
 import {
@@ -29,7 +29,6 @@ const begin = Buffer.concat(encodeMessage(message));
 const path = `/snap/${snapshotName(toTerm(4), toLogIndex(70))}`;
 /** Whole pages, as databases are. */
 const state = Buffer.alloc(8_192, "state");
-const digest = createHash("sha256").update(state).digest();
 
 interface Setting {
   readonly files?: SimFileSystem;
@@ -61,7 +60,7 @@ test("a received state is verified as a whole before consensus gets its message"
   const { files, told, intake } = await createIntake({ verify });
   await intake.begin(begin);
   await intake.write(state);
-  await intake.finish(digest);
+  await intake.finish();
   assert.deepEqual(verified, [path]);
   assert.deepEqual(told, ["complete 70", "end true"]);
   assert.ok(await files.stat(path));
@@ -80,7 +79,7 @@ test("a state that is damaged or too large for the disk is refused and leaves no
     const { files, told, intake } = await createIntake(setting);
     await intake.begin(begin);
     await intake.write(state);
-    await assert.rejects(intake.finish(digest), problem);
+    await assert.rejects(intake.finish(), problem);
     assert.deepEqual(told, ["end false"], "consensus never hears of it");
     assert.deepEqual(await files.list("/snap"), []);
   }
@@ -106,10 +105,10 @@ test("the leader's newer snapshot replaces one that is still arriving", async ()
   await second.intake.begin(begin);
   await underWay;
   await assert.rejects(first.intake.write(state), /the leader sends a newer one/);
-  await assert.rejects(first.intake.finish(digest), /the leader sends a newer one/);
+  await assert.rejects(first.intake.finish(), /the leader sends a newer one/);
   await first.intake.abort();
   await second.intake.write(state);
-  const finished = second.intake.finish(digest);
+  const finished = second.intake.finish();
   assert.equal(second.intake.giveWay(), undefined);
   await finished;
   assert.deepEqual([first.told, second.told], [["end false"], ["complete 70", "end true"]]);
@@ -131,12 +130,12 @@ test("a snapshot with frames in any order is complete as it was sent, or leaves 
     fc.property(fc.array(frame, { maxLength: 8 }), async (frames) => {
       const { files, told, intake } = await createIntake();
       const stream = new SnapshotFileReceiver(toSocket(new PassThrough()), intake, noopLogger);
-      const hash = createHash("sha256");
+      const crc = Buffer.alloc(4);
       for (const each of frames) {
         if (each === "begin") stream.handle(FrameKind.snapshotBegin, begin);
-        else if (each === "end") stream.handle(FrameKind.snapshotEnd, hash.copy().digest());
+        else if (each === "end") stream.handle(FrameKind.snapshotEnd, Buffer.from(crc));
         else if (each === "chunk") {
-          hash.update(state);
+          crc.writeUInt32LE(crc32(state, crc.readUInt32LE()));
           stream.handle(FrameKind.snapshotChunk, state);
         } else stream.handle(...each);
       }

@@ -14,12 +14,18 @@ import { checkMajorityIsLost, identify } from "../src/join.ts";
 import { PeerDirectory } from "../../member/src/membership/peer-directory.ts";
 import { encodeClusterDescription } from "../src/peer/cluster-request.ts";
 import { encodeFrame, FrameReader } from "../src/peer/frame.ts";
-import { encodeHello, peerProtocolVersion, type Hello } from "../src/peer/handshake.ts";
+import {
+  encodeHello,
+  encodePayload,
+  peerProtocolVersion,
+  type Hello,
+} from "../src/peer/handshake.ts";
 import { findOwnAddress } from "../src/peer/own-address.ts";
 import { defaultPeerLinkOptions, PeerLink } from "../src/peer/peer-link.ts";
 import { PeerListener } from "../src/peer/peer-listener.ts";
 import { PeerReports } from "../src/peer/peer-reports.ts";
 import type { IncomingSnapshot, PeerHandler } from "../../member/src/peer-transport.ts";
+import { ReleaseCheck } from "../src/peer/release-check.ts";
 import { streamSnapshot } from "../src/peer/snapshot-sender.ts";
 import { PeerSockets } from "../src/peer/peer-sockets.ts";
 import { SocketPeerTransport } from "../src/peer/socket-peer-transport.ts";
@@ -34,6 +40,7 @@ const noBytes = new Uint8Array(0);
 const nodeSurroundings = {
   ...{ clock: new NodeClock(), random: new NodeRandom(), logger: noopLogger },
 };
+const nodeRuntime = { ...nodeSurroundings, timers: new NodeTimers() };
 
 function send(socket: Socket, kind: FrameKind, payload: Uint8Array = noBytes): void {
   for (const part of encodeFrame(kind, [payload])) socket.write(part);
@@ -99,6 +106,7 @@ async function startListener(
     {
       ...{ timers: new SimTimers(scheduler), logger: noopLogger, onReceived: nothing, reports },
       peerSockets: new PeerSockets(),
+      releaseCheck: new ReleaseCheck(new PeerSockets(), nodeRuntime),
       handler: { ...handler, openSnapshot },
     },
   );
@@ -151,20 +159,10 @@ test("streamSnapshot fails if the receiver disconnects, is silent or refuses", a
   await assert.rejects(refused, /Snapshot was refused: row 7 is damaged/);
 });
 
-test("a snapshot ends with a CRC that must match, or with a SHA-256 for an earlier release", async (context) => {
-  const digests: unknown[] = [];
-  const finish = (sha256?: Uint8Array) => Promise.resolve(void digests.push(sha256?.length));
+test("a snapshot ends with a CRC that must match", async (context) => {
+  const finish = context.mock.fn(() => Promise.resolve());
   const { port } = await startListener(context, { finish });
   await sendState(`http://127.0.0.1:${port}`, oneChunk());
-  const earlier = await listen(context, (socket) => {
-    send(socket, FrameKind.welcome);
-    const reader = new FrameReader((kind, payload) => {
-      if (kind === FrameKind.snapshotEnd)
-        void finish(payload).then(() => send(socket, FrameKind.welcome));
-    });
-    socket.on("data", (chunk: Buffer) => reader.push(chunk));
-  });
-  await sendState(earlier, oneChunk());
   const socket = dial(context, port, snapshotHello);
   await once(socket, "data");
   send(socket, FrameKind.snapshotChunk, Buffer.alloc(10));
@@ -176,7 +174,32 @@ test("a snapshot ends with a CRC that must match, or with a SHA-256 for an earli
     socket.on("data", (chunk: Buffer) => reader.push(chunk)).on("close", () => resolve("closed"));
   });
   assert.match(verdict, /not what the sender sent/);
-  assert.deepEqual(digests, [undefined, 32]);
+  assert.equal(finish.mock.callCount(), 1);
+});
+
+test("a peer that names a release before the previous one is refused", async (context) => {
+  const { port } = await startListener(context);
+  const responseTo = async (release: string | undefined): Promise<string> =>
+    String(await once(dial(context, port, { ...messagesHello, release }), "data"));
+  assert.match(await responseTo("0.5.9"), /runs 0\.5\.9: a rolling upgrade goes from the previous/);
+  for (const release of ["0.6.0", "0.10.0", "1.0.0-rc.1", undefined])
+    assert.match(await responseTo(release), /"release":/);
+});
+
+test("a peer that names no release is judged by how it welcomes a snapshot", async (context) => {
+  let nowMillis = 0;
+  const clock = { monotonicMillis: () => nowMillis, wallMillis: () => nowMillis };
+  const check = new ReleaseCheck(new PeerSockets(), { ...nodeRuntime, clock });
+  const judge = async (kind: FrameKind, payload?: Uint8Array): Promise<string | undefined> => {
+    const url = await listen(context, (socket) => send(socket.resume(), kind, payload));
+    await check.ask(messagesHello, url);
+    return check.refusalOf(messagesHello.to, undefined)?.message;
+  };
+  assert.equal(await judge(FrameKind.refusal), undefined, "a busy peer is let in");
+  assert.match((await judge(FrameKind.welcome)) ?? "", /runs a release before 0\.6\.0/);
+  assert.equal(check.refusalOf(messagesHello.to, "0.7.0"), undefined, "it was upgraded");
+  nowMillis += 5_000;
+  assert.equal(await judge(FrameKind.welcome, Uint8Array.of(1)), undefined);
 });
 
 test("FrameReader accepts a frame of exactly its limit, and no longer one", () => {
@@ -298,10 +321,12 @@ function linkTo(
 ): { readonly link: PeerLink; readonly connected: Promise<void> } {
   let onConnected: () => void = nothing;
   const connected = new Promise<void>((resolve) => (onConnected = resolve));
-  const runtime = { ...nodeSurroundings, timers };
+  const releaseCheck = new ReleaseCheck(new PeerSockets(), nodeRuntime);
+  const runtime = { ...nodeSurroundings, timers, releaseCheck };
   const link = new PeerLink(messagesHello, urls, defaultPeerLinkOptions, runtime, {
     ...{ onConnected: () => onConnected(), onDisconnected: nothing, onRefused: nothing },
     onUnreachable: nothing,
+    onTooOld: nothing,
     ...{ onRoundTrip: nothing, onSent: nothing },
   });
   context.after(() => link.close());
@@ -309,7 +334,7 @@ function linkTo(
 }
 
 function welcome(socket: Socket): void {
-  socket.once("data", () => send(socket, FrameKind.welcome));
+  socket.once("data", () => send(socket, FrameKind.welcome, encodePayload({ release: "0.7.0" })));
 }
 
 test("PeerLink survives an invalid URL, and names that take long to resolve", async (context) => {

@@ -12,7 +12,7 @@ import { Writer, int64ExactSize, int64Size } from "@quorate/api";
 import { assert } from "@quorate/encoding";
 import type { Member } from "@quorate/member";
 import { keyFromBytes, metaKeys, type OpenSnapshot, type SnapshotRow } from "@quorate/mvcc";
-import { nextTurn, sleep, type Timers } from "@quorate/platform";
+import { type FileHandle, nextTurn, sleep, type Timers } from "@quorate/platform";
 import { decodeLeaseRow, type OpenStateSnapshot } from "@quorate/state-machine";
 import { BoltWriter, rowOf } from "./bolt-writer.ts";
 

@@ -20,8 +20,8 @@ export interface StateDigest extends Readonly<Record<(typeof digestParts)[number
   readonly revision: number;
   readonly authRevision: number;
   readonly keyCount: number;
-  /** The live keys that were created first, oldest first; earlier releases do not report them. */
-  readonly oldestKeys?: readonly KeyOrigin[];
+  /** The live keys that were created first, oldest first. */
+  readonly oldestKeys: readonly KeyOrigin[];
 }
 
 /** When a key was created, and a hash of its name. */
@@ -65,7 +65,7 @@ export function digestSteps(state: DigestSource): DigestSteps {
 }
 
 function* hashTheRest(
-  known: Omit<StateDigest, "keys" | "leases">,
+  known: Omit<StateDigest, "keys" | "leases" | "oldestKeys">,
   cursor: RangeCursor,
   leases: readonly LeaseRecord[],
 ): DigestSteps {

@@ -89,19 +89,10 @@ export class SnapshotWriter {
     await this.#handle.datasync();
   }
 
-  /**
-   * Adds the checksum, makes the file durable and renames it into place.
-   *
-   * @param expectedSha256 - What the sender computed. @default not compared
-   * @throws {@link SnapshotCorruptError} when it differs; the file is removed.
-   */
-  async finish(expectedSha256?: Uint8Array): Promise<SnapshotFile> {
+  /** Adds the checksum, makes the file durable and renames it into place. */
+  async finish(): Promise<SnapshotFile> {
     const digest = this.#hash.digest();
     const { path } = this.#snapshot;
-    if (expectedSha256 !== undefined && Buffer.compare(digest, expectedSha256) !== 0) {
-      await this.abort();
-      throw new SnapshotCorruptError(path, "it is not what the sender sent");
-    }
     this.#handle.writeSync([digest], this.#position);
     await this.#handle.datasync();
     await this.#handle.close();

@@ -1,5 +1,4 @@
 import assert from "node:assert/strict";
-import { createHash } from "node:crypto";
 import { describe as suite, test } from "node:test";
 import { toLogIndex, toTerm } from "@quorate/raft";
 import { SeededRandom, SimCrashedError, SimFileSystem } from "../../../test/support/sim/index.ts";
@@ -32,8 +31,7 @@ async function write(
   const half = Math.ceil(bytes.length / 2);
   await writer.write(bytes.subarray(0, half));
   await writer.write(bytes.subarray(half));
-  const digest = createHash("sha256").update(bytes).digest();
-  return (await writer.finish(digest)).path;
+  return (await writer.finish()).path;
 }
 
 suite("snapshot files", () => {
@@ -82,14 +80,6 @@ suite("snapshot files", () => {
     await assert.rejects(verifySnapshot(files, path), SnapshotCorruptError);
     await handle.truncate(5);
     await assert.rejects(verifySnapshot(files, path), /it is 5 bytes long/);
-  });
-
-  test("a file that differs from the sender's is never renamed into place", async () => {
-    const files = await createFiles();
-    const writer = await SnapshotWriter.begin(files, directory, toTerm(1), toLogIndex(1));
-    await writer.write(Uint8Array.of(1));
-    await assert.rejects(writer.finish(new Uint8Array(32)), SnapshotCorruptError);
-    assert.deepEqual(await files.list(directory), []);
   });
 
   test("a power cut at any operation leaves a complete snapshot or none", async () => {

@@ -254,7 +254,6 @@ export class CorruptionCheck implements MemberPart {
   #patienceFor(id: bigint): number {
     const { transport, timing } = this.#context;
     const peer = toMemberId(id);
-    if (this.#reports.of(peer)?.features.includes("digest-1") === false) return 0;
     const isConnected = transport.connectedSince(peer) !== undefined;
     return isConnected ? patienceMillis : timing.requestTimeoutMillis;
   }

@@ -24,8 +24,8 @@ export function describeDifference(
       fields: {
         ...fields,
         remedy:
-          "start any member that is down and upgrade any that runs an earlier release, to break " +
-          "the tie; or stop all members, start the one with the right data with " +
+          "start any member that is down, to break the tie; " +
+          "or stop all members, start the one with the right data with " +
           "--force-new-cluster, run `quoratectl alarm disarm`, move the data directories of the " +
           "others aside, and add them again",
       },

@@ -43,7 +43,7 @@ export function differences(a: Digest, b: Digest): readonly string[] {
 /** Whether a value from a peer has the form of a digest. Unknown fields are ignored. */
 export function isDigest(value: unknown): value is Digest {
   const fields = toFields(value);
-  const { oldestKeys = [], history = {} } = fields;
+  const { oldestKeys, history = {} } = fields;
   const isOrigin = (each: unknown): boolean =>
     Array.isArray(each) && each.length === 2 && each.every(Number.isSafeInteger);
   return (

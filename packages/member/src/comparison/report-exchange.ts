@@ -1,9 +1,6 @@
 /**
- * What members tell each other about themselves: what their release can do, and their last digest.
- *
- * Two members exchange reports when a connection comes up and when one of them has a new digest.
- * The exchange is a request of `leader-requests.ts`, because releases from before reports answer a
- * request that they do not know with "not the leader". That identifies them, and harms nothing.
+ * Members tell each other their last digests. Two of them exchange reports when a connection comes
+ * up and when one has a new digest.
  */
 import { parseFields } from "@quorate/platform";
 import type { MemberId } from "@quorate/raft";
@@ -11,22 +8,11 @@ import { LeaderRequestKind, type LeaderRequests } from "../leader-requests.ts";
 import type { MemberPart } from "../member-part.ts";
 import { isDigest, type Digest } from "./digest.ts";
 
-/**
- * What this release can do that an older one cannot. A new kind of log entry needs a name here, and
- * must not be proposed until `Member.membersLacking` is empty for it.
- */
+/** Every report names these: 0.6.0 uses a feature only while all its peers name it. */
 const ownFeatures = ["users", "digest-1", "lease-checkpoints"] as const;
-
-/** One of the things that a member can report. */
-export type Feature = (typeof ownFeatures)[number];
 
 /** What a member has last said. */
 export interface PeerReport {
-  /**
-   * The peer's features; none for a release from before reports. A newer release may name unknown
-   * ones.
-   */
-  readonly features: readonly string[];
   readonly digest?: Digest;
 }
 
@@ -42,7 +28,7 @@ export class ReportExchange implements MemberPart {
   /** Peers that may lack this member's current report. */
   readonly #due = new Set<MemberId>();
   readonly #asking = new Set<MemberId>();
-  #own: PeerReport = { features: ownFeatures };
+  #own: PeerReport = {};
 
   constructor(requests: Pick<LeaderRequests, "ask">, onReport: () => void) {
     this.#requests = requests;
@@ -56,7 +42,7 @@ export class ReportExchange implements MemberPart {
 
   /** Sends a new digest of this member to all peers. */
   publish(digest: Digest): void {
-    this.#own = { features: ownFeatures, digest };
+    this.#own = { digest };
     for (const peer of this.#connected) this.#due.add(peer);
     this.tick();
   }
@@ -93,7 +79,6 @@ export class ReportExchange implements MemberPart {
     );
     this.#asking.delete(peer);
     if (response.kind === "ok") this.#take(peer, decodeReport(response.payload));
-    else if (response.kind === "not-leader") this.#take(peer, { features: [] });
     else if (this.#connected.has(peer)) this.#due.add(peer);
   }
 
@@ -108,14 +93,13 @@ export class ReportExchange implements MemberPart {
 }
 
 function encodeReport(report: PeerReport): Uint8Array {
-  return Buffer.from(JSON.stringify(report));
+  return Buffer.from(JSON.stringify({ features: ownFeatures, ...report }));
 }
 
 /** Reads a report; undefined if it is malformed. Unknown fields are ignored. */
 function decodeReport(payload: Uint8Array): PeerReport | undefined {
   const { features, digest } = parseFields(payload);
   if (!Array.isArray(features)) return undefined;
-  const names = features.filter((name) => typeof name === "string");
-  const isComparable = names.includes("digest-1") && isDigest(digest);
-  return isComparable ? { features: names, digest } : { features: names };
+  // A later release may compute its digests in another way.
+  return features.includes("digest-1") && isDigest(digest) ? { digest } : {};
 }

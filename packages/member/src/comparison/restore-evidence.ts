@@ -25,9 +25,6 @@ export function hasRestoredData(own: StateDigest, other: StateDigest): boolean {
   if (own.authRevision > 1 && other.authRevision === 1) return true;
   const lead = own.revision - other.revision;
   if (lead <= 0) return false;
-  // Of a member that runs an earlier release, only the number of keys is known.
-  if (own.oldestKeys === undefined || other.oldestKeys === undefined)
-    return own.keyCount > other.keyCount;
   const early = own.oldestKeys.filter(([createRevision]) => createRevision <= lead + 1);
   const theirs = new Set(other.oldestKeys.map(String));
   const lacking = early.filter((origin) => !theirs.has(String(origin)));

@@ -58,7 +58,7 @@ export interface MemberResponse {
  * member.
  */
 export type JoinResponse = (EmptyResponse | MemberResponse | { readonly kind: "standby" }) & {
-  /** The state of the responding process; absent in responses of 0.2.0. */
+  /** The state of the responding process. */
   readonly report?: Report | undefined;
 };
 

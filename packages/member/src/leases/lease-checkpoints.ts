@@ -8,7 +8,6 @@
  *   That also holds for a leader that makes no checkpoints itself.
  * - Checkpoints go straight into the leader's log. As a proposal, one could be handed to the next
  *   leader, and be applied after that one has renewed the lease.
- * - None is made until every member is known to follow these rules.
  */
 import { encodeLeaseCheckpointRequest, type LeaseCheckpoint } from "@quorate/api";
 import { encodeBatch, type LeaseRecord } from "@quorate/state-machine";
@@ -19,7 +18,6 @@ import type { ScheduledLease } from "./lease-schedule.ts";
 /** What checkpoints need of their member. */
 export interface CheckpointingMember {
   propose(proposal: MemberProposal): void;
-  membersLacking(feature: "lease-checkpoints"): readonly unknown[];
 }
 
 type Dependencies = Pick<MemberContext, "timing" | "memberId" | "state" | "raft" | "schedule">;
@@ -55,7 +53,7 @@ export class LeaseCheckpoints {
   continue(nowMillis: number, find: (id: bigint) => ScheduledLease | undefined): void {
     const { state, raft, memberId, schedule } = this.#dependencies;
     if (this.#pass === undefined && nowMillis < this.#dueMillis) return;
-    if (this.#isLastPending || this.#member.membersLacking("lease-checkpoints").length > 0) return;
+    if (this.#isLastPending) return;
     if (this.#pass === undefined) this.#dueMillis = nowMillis + this.#intervalMillis;
     this.#pass ??= state.leases.records()[Symbol.iterator]();
     const checkpoints = this.#collect(nowMillis, find);

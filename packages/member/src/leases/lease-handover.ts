@@ -7,7 +7,7 @@
  *
  * No lease ends early: the former leader reads the deadlines only when it can confirm no more
  * renewals, and they count only in the very next term, for leases that have not been renewed in it.
- * If the message is lost, or the successor is of an earlier release, leases keep their full TTL.
+ * If the message is lost, leases keep their full TTL.
  */
 import { toMemberId } from "@quorate/raft";
 import { highOfId, idOfHalves, type LeaseRecord, lowOfId } from "@quorate/state-machine";

@@ -184,8 +184,7 @@ export class Saturation implements MemberPart {
 
   /** Records a follower's report, and responds with how long this member has been saturated. */
   respond(from: MemberId, payload: Uint8Array): Uint8Array {
-    // 0.4.0 does not report its delay.
-    const [seconds = 0, delaySeconds = seconds] = decodeSeconds(payload);
+    const [seconds = 0, delaySeconds = 0] = decodeSeconds(payload);
     // The next report waits for the follower's next turn, which is longer still while its queues
     // grow.
     const leftMillis = Math.min(1_000 * (seconds + 2 * delaySeconds), maxCatchUpMillis);
@@ -222,7 +221,6 @@ export class Saturation implements MemberPart {
     return nowMillis - this.#tickedMillis - 1.5 * this.#dependencies.timing.tickMillis;
   }
 
-  /** A leader of an earlier release responds that it does not lead, which does no harm. */
   #report(nowMillis: number): void {
     const leader = this.#dependencies.remoteLeader();
     const newsMillis = this.#untilMillis - Math.max(this.#reportedMillis, nowMillis);

@@ -115,14 +115,14 @@ export class SnapshotReceiver implements IncomingSnapshot {
     return removed.catch(() => undefined);
   }
 
-  async finish(sha256?: Uint8Array): Promise<void> {
+  async finish(): Promise<void> {
     this.#requireWanted();
     this.#isEnding = true;
     let isOk = false;
     try {
       const { writer, message } = this.#begun();
       const beganMillis = this.#clock?.monotonicMillis() ?? 0;
-      const { path } = await writer.finish(sha256).catch(async (error: unknown) => {
+      const { path } = await writer.finish().catch(async (error: unknown) => {
         // A partial file would keep a full disk full.
         await writer.abort().catch(() => undefined);
         throw error;

@@ -415,7 +415,8 @@ export class Recovery {
     const response = await this.#dependencies.ask(url, request);
     const isOwn = response.kind === "member" && response.clusterId === clusterId;
     if (isOwn && response.standing === "removed") this.#removedId = id;
-    return response.report ?? reportOfOldRelease(url, response);
+    if (response.report === undefined) throw new Error("it does not report its state");
+    return response.report;
   }
 
   #readBackup(): Promise<void> {
@@ -429,31 +430,6 @@ export class Recovery {
 
 function fullNameOf({ name, processId = "" }: Report): string {
   return `${name}@${processId}`;
-}
-
-/**
- * Members of 0.2.0 send no report, and take no orders. They say only whether they have a leader.
- */
-function reportOfOldRelease(url: string, response: JoinResponse): Report {
-  if (response.kind !== "member" || response.leaderUrls.length === 0)
-    throw new Error("it runs an earlier release, and knows no leader");
-  const data = {
-    generation: 0,
-    isUnstarted: false,
-    clusterId: response.clusterId.toString(16),
-    memberId: "",
-    knownIds: [],
-    voters: 0,
-    isVoter: false,
-    hasLeader: true,
-    isQuarantined: false,
-    lastTerm: 0,
-    lastIndex: 1,
-    history: "",
-    revision: 0,
-    appliedIndex: 0,
-  };
-  return { name: url, standby: undefined, isOrdered: false, data, backup: undefined, failure: "" };
 }
 
 /** Describes the data of a member, which need not be running. */

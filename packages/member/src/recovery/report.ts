@@ -51,7 +51,6 @@ export type ChangedPrefix = readonly [prefix: string, revision: number];
 /** The data of a member. */
 export interface DataReport extends Generation {
   readonly clusterId: string;
-  /** The id of the member; empty if it runs 0.2.0. */
   readonly memberId: string;
   /**
    * The members that it knows of, also removed ones, except those whose log has diverged from its
@@ -64,7 +63,7 @@ export interface DataReport extends Generation {
   readonly isQuarantined: boolean;
   readonly lastTerm: number;
   readonly lastIndex: number;
-  /** The last terms of its log, as an encoded `TermHistory`; empty if it runs 0.2.0. */
+  /** The last terms of its log, as an encoded `TermHistory`. */
   readonly history: string;
   /** The revision of the applied entries. The log may have more. */
   readonly revision: number;
@@ -115,7 +114,7 @@ export function urlPairsOf(members: readonly MemberRecord[]): readonly UrlPair[]
 /** The state of one process. */
 export interface Report {
   readonly name: string;
-  /** Tells processes of one name apart. Members up to 0.4.0 do not send it. */
+  /** Tells processes of one name apart. */
   readonly processId?: string;
   /** The reason why it serves no clients; undefined while its member runs. */
   readonly standby: Standby | undefined;

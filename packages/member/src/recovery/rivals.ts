@@ -107,7 +107,6 @@ export function strangersOf(member: Holder, { members }: Side): readonly Side[] 
 }
 
 function knows({ data: one, name }: Holder, { data: other, name: second }: Holder): boolean {
-  if (one.memberId === "" || other.memberId === "") return true;
   // The same restore on several hosts gives them all one id.
   return one.memberId === other.memberId ? name === second : one.knownIds.includes(other.memberId);
 }

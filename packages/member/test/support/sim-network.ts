@@ -1,4 +1,3 @@
-import { createHash } from "node:crypto";
 import type { MemberId } from "@quorate/raft";
 import type { SeededRandom, SimScheduler } from "../../../../test/support/sim/index.ts";
 import type { PeerHandler, PeerTransport } from "../../src/peer-transport.ts";
@@ -167,16 +166,14 @@ export class SimNetwork {
     if (intake === undefined) throw new Error("busy");
     try {
       await intake.begin(snapshot.message);
-      const hash = createHash("sha256");
       for await (const chunk of snapshot.chunks) {
         await this.#pause();
         check();
-        hash.update(chunk);
         await intake.write(chunk);
       }
       await this.#pause();
       check();
-      await intake.finish(hash.digest());
+      await intake.finish();
       this.#snapshotsInto.set(to, this.snapshotsInto(to) + 1);
     } catch (error) {
       await intake.abort();

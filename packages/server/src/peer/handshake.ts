@@ -17,6 +17,8 @@ export const peerProtocolVersion = 4;
 /** How the dialling side identifies itself. */
 export interface Hello {
   readonly protocol: number;
+  /** Such as `0.7.0`; see `release-check.ts`. */
+  readonly release?: string | undefined;
   readonly clusterId: bigint;
   readonly from: MemberId;
   readonly to: MemberId;
@@ -51,7 +53,13 @@ export function decodeHello(payload: Uint8Array): Hello | undefined {
   if (typeof protocol !== "number" || !from || !to || clusterId === undefined) return undefined;
   if (purpose !== "messages" && purpose !== "snapshot") return undefined;
   const peerUrls = toTexts(fields["peerUrls"]);
-  return { protocol, clusterId, from: toMemberId(from), to: toMemberId(to), purpose, peerUrls };
+  const ids = { clusterId, from: toMemberId(from), to: toMemberId(to) };
+  return { protocol, release: toRelease(fields["release"]), ...ids, purpose, peerUrls };
+}
+
+/** The release that a peer names in its hello or welcome; undefined if it names none. */
+export function toRelease(value: unknown): string | undefined {
+  return typeof value === "string" ? /^\d{1,4}\.\d{1,4}\.\d{1,4}/.exec(value)?.[0] : undefined;
 }
 
 /** Encodes a refusal as the payload of its frame. */

@@ -4,13 +4,21 @@
  */
 import { isIP, type Socket } from "node:net";
 import { FrameKind } from "@quorate/member";
-import { type Runtime, type Timer, backoffMillis, codeOf, messageOf } from "@quorate/platform";
+import {
+  type Runtime,
+  type Timer,
+  backoffMillis,
+  codeOf,
+  messageOf,
+  parseFields,
+} from "@quorate/platform";
 import type { MemberId } from "@quorate/raft";
 import { converse } from "./conversation.ts";
 import { encodeFrame } from "./frame.ts";
-import { decodeRefusal, encodeHello, type Hello, type Refusal } from "./handshake.ts";
+import { decodeRefusal, encodeHello, type Hello, type Refusal, toRelease } from "./handshake.ts";
 import { PeerSockets } from "./peer-sockets.ts";
 import { parsePeerUrl, type SocketAddress } from "./peer-url.ts";
+import type { ReleaseCheck } from "./release-check.ts";
 
 /** Settings of a link. */
 export interface PeerLinkOptions {
@@ -69,6 +77,8 @@ export interface PeerLinkEvents {
   /** An attempt to connect failed. @param cause - Such as "connection refused" */
   onUnreachable(url: string, cause: string): void;
   onRefused(url: string, refusal: Refusal): void;
+  /** The peer accepts this member, but its release is too old. */
+  onTooOld(url: string, refusal: Refusal): void;
   onRoundTrip(seconds: number): void;
   onSent(bytes: number): void;
 }
@@ -77,6 +87,7 @@ export interface PeerLinkEvents {
 export interface PeerLinkDependencies extends Runtime {
   /** @default without certificates */
   readonly peerSockets?: PeerSockets;
+  readonly releaseCheck: Pick<ReleaseCheck, "ask" | "refusalOf">;
 }
 
 /** The outgoing connection to one peer. It dials as soon as it is created, until `close`. */
@@ -223,10 +234,13 @@ export class PeerLink {
     const now = this.#dependencies.clock.monotonicMillis();
     this.#unanswered = 0;
     if (kind === FrameKind.welcome && this.#connectedSince === undefined) {
-      this.#connectedSince = now;
-      this.#attempts = 0;
-      this.#events.onConnected(this.#url ?? "");
-      this.#probe(socket);
+      this.#timer?.cancel();
+      const release = toRelease(parseFields(payload)["release"]);
+      if (release !== undefined) this.#admit(socket, release);
+      else {
+        const asked = this.#dependencies.releaseCheck.ask(this.#hello, this.#url ?? "");
+        void asked.then(() => this.#admit(socket, undefined));
+      }
     } else if (kind === FrameKind.refusal) {
       this.#isAttemptOver = true;
       this.#events.onRefused(this.#url ?? "", decodeRefusal(payload));
@@ -235,6 +249,22 @@ export class PeerLink {
       const sentAt = Buffer.from(payload).readDoubleLE(0);
       this.#events.onRoundTrip((now - sentAt) / 1000);
     }
+  }
+
+  /** Uses a connection whose peer has welcomed this member, unless the peer is too old. */
+  #admit(socket: Socket, release: string | undefined): void {
+    if (socket.destroyed) return;
+    const refusal = this.#dependencies.releaseCheck.refusalOf(this.memberId, release);
+    if (refusal !== undefined) {
+      this.#isAttemptOver = true;
+      this.#events.onTooOld(this.#url ?? "", refusal);
+      socket.destroy();
+      return;
+    }
+    this.#connectedSince = this.#dependencies.clock.monotonicMillis();
+    this.#attempts = 0;
+    this.#events.onConnected(this.#url ?? "");
+    this.#probe(socket);
   }
 
   /**

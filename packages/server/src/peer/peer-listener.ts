@@ -8,10 +8,12 @@ import { removeAbandonedSocket } from "@quorate/grpc";
 import { FrameKind, type PeerHandler } from "@quorate/member";
 import { readSocket, type Logger, type Timer, type Timers } from "@quorate/platform";
 import type { MemberId } from "@quorate/raft";
+import { softwareVersion } from "../version.ts";
 import { decodeClusterRequest, encodeClusterDescription } from "./cluster-request.ts";
 import { encodeFrame, FrameError, FrameReader } from "./frame.ts";
 import {
   decodeHello,
+  encodePayload,
   encodeRefusal,
   peerProtocolVersion,
   type Hello,
@@ -21,6 +23,7 @@ import type { JoinResponder } from "./join-frames.ts";
 import type { PeerReports } from "./peer-reports.ts";
 import type { PeerSockets } from "./peer-sockets.ts";
 import { listenHost, parsePeerUrl } from "./peer-url.ts";
+import type { ReleaseCheck } from "./release-check.ts";
 import { acceptsCrc, SnapshotFileReceiver } from "./snapshot-file-receiver.ts";
 
 /** The longest frame accepted before the hello. */
@@ -47,6 +50,7 @@ export interface PeerListenerDependencies {
   readonly logger: Logger;
   readonly peerSockets: PeerSockets;
   readonly reports: PeerReports;
+  readonly releaseCheck: ReleaseCheck;
   readonly handler: PeerHandler;
   /** @default requests of `--join` are refused */
   readonly respondToJoin?: JoinResponder | undefined;
@@ -87,9 +91,9 @@ export class PeerListener {
     await Promise.all(closed);
   }
 
-  /** Refuses connected peers that have been removed from the cluster, so that they notice. */
-  refuseRemoved(): void {
-    for (const connection of this.#connections.values()) connection.refuseIfRemoved();
+  /** Refuses connected peers that were removed or found to be too old, so that they notice. */
+  refuseUnwanted(): void {
+    for (const connection of this.#connections.values()) connection.refuseIfUnwanted();
   }
 
   #accept(socket: Socket): void {
@@ -244,10 +248,11 @@ class IncomingConnection {
     this.#hello = hello;
     this.#dependencies.reports.admitted(this.#caller, hello);
     this.#reader.trust();
-    this.#write(
-      FrameKind.welcome,
-      Uint8Array.from(hello.purpose === "snapshot" ? [acceptsCrc] : []),
-    );
+    const welcome =
+      hello.purpose === "snapshot"
+        ? Uint8Array.of(acceptsCrc)
+        : encodePayload({ release: softwareVersion });
+    this.#write(FrameKind.welcome, welcome);
     this.#closeWhenSilent();
     if (this.#snapshotReceiver !== undefined) this.#sendPongs();
   }
@@ -277,6 +282,8 @@ class IncomingConnection {
       const message = `Member here is ${memberId.toString(16)}, not ${hello.to.toString(16)}`;
       return { reason: "wrong-member", message };
     }
+    const tooOld = this.#dependencies.releaseCheck.refusalOf(hello.from, hello.release);
+    if (tooOld !== undefined) return tooOld;
     const admission = this.#dependencies.handler.admit(hello.from, hello.peerUrls);
     if (admission === "known") return undefined;
     const name = hello.from.toString(16);
@@ -285,12 +292,14 @@ class IncomingConnection {
       : { reason: "unknown-member", message: `Member ${name} is not known here yet` };
   }
 
-  /** Ends the connection if its member has been removed since it connected. */
-  refuseIfRemoved(): void {
+  /** Ends the connection if its member was removed or found to be too old since it connected. */
+  refuseIfUnwanted(): void {
     const hello = this.#hello;
     if (hello === undefined || this.#socket.destroyed) return;
-    if (this.#dependencies.handler.admit(hello.from, hello.peerUrls) !== "removed") return;
-    this.#write(FrameKind.refusal, encodeRefusal(removedRefusal(hello.from)));
+    if (this.#socket.writableEnded) return;
+    const refusal = this.#check(hello);
+    if (refusal === undefined || refusal.reason === "unknown-member") return;
+    this.#write(FrameKind.refusal, encodeRefusal(refusal));
     this.#socket.end();
   }
 

@@ -3,6 +3,7 @@
  * cause, with the name of the member and with advice. Logs again when a peer is back.
  */
 import type { Clock, Logger } from "@quorate/platform";
+import { upgradeAdvice } from "@quorate/program";
 import type { MemberId } from "@quorate/raft";
 import type { Hello, Refusal } from "./handshake.ts";
 
@@ -58,6 +59,14 @@ export class PeerReports {
     if (name === undefined || !this.#isNews(`to ${peer}`, reason, isPassing)) return;
     const text = `member ${name} (${url}) refuses this member: ${advice}`;
     this.#dependencies.logger.warn(text, { reason, detail: message });
+  }
+
+  /** This member dialled a peer, and refuses it for its release. */
+  tooOld(peer: MemberId, url: string, { message }: Refusal): void {
+    const name = this.#dependencies.nameOf(peer);
+    if (name === undefined || !this.#isNews(`to ${peer}`, "too old", false)) return;
+    const text = `refused member ${name} (${url}), whose release is too old: ${upgradeAdvice}`;
+    this.#dependencies.logger.warn(text, { detail: message });
   }
 
   /** This member dialled a peer, which accepted it. */
@@ -148,7 +157,7 @@ const refusals: Readonly<
 > = {
   "protocol-mismatch": {
     isPassing: false,
-    advice: "their versions speak different peer protocols; run the same version on both",
+    advice: `their releases are too far apart; ${upgradeAdvice}`,
   },
   "cluster-mismatch": {
     isPassing: false,

@@ -5,15 +5,11 @@ import { type Logger, messageOf } from "@quorate/platform";
 import { encodeFrame } from "./frame.ts";
 import { encodeRefusal } from "./handshake.ts";
 
-/**
- * The content of a receiver's first welcome. That of 0.4.0 and earlier is empty, and asks for a
- * SHA-256.
- */
+/** The content of a receiver's first welcome. Without it, 0.6.0 would send a SHA-256. */
 export const acceptsCrc = 1;
 
 /**
- * Receives one snapshot stream: a frame with the raft message, chunks, a frame with their CRC-32 or
- * SHA-256.
+ * Receives one snapshot stream: a frame with the raft message, chunks, a frame with their CRC-32.
  *
  * The socket is paused while the sink writes, so that the sender is no faster than this disk. The
  * response to the last frame is a welcome, which means that the snapshot is durable, or a refusal
@@ -95,11 +91,10 @@ export class SnapshotFileReceiver {
     if (kind !== FrameKind.snapshotEnd) {
       throw new Error(`Cannot receive snapshot: unexpected frame of kind ${kind}`);
     }
-    const isCrc = payload.length === 4;
-    if (isCrc && Buffer.from(payload).readUInt32LE() !== this.#crc)
+    if (payload.length !== 4 || Buffer.from(payload).readUInt32LE() !== this.#crc)
       throw new Error("Cannot receive snapshot: it is not what the sender sent");
     this.#isFinished = true;
-    await this.#sink.finish(isCrc ? undefined : payload);
+    await this.#sink.finish();
     for (const chunk of encodeFrame(FrameKind.welcome, [])) this.#socket.write(chunk);
   }
 }

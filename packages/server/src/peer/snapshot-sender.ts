@@ -1,4 +1,3 @@
-import { createHash } from "node:crypto";
 import type { Socket } from "node:net";
 import { crc32 } from "node:zlib";
 import { FrameKind, type OutgoingSnapshot } from "@quorate/member";
@@ -7,7 +6,6 @@ import { converse } from "./conversation.ts";
 import { encodeFrame } from "./frame.ts";
 import { decodeRefusal, encodeHello, type Hello } from "./handshake.ts";
 import { PeerSockets } from "./peer-sockets.ts";
-import { acceptsCrc } from "./snapshot-file-receiver.ts";
 
 /**
  * How long a receiver may take to flush and check a snapshot: a minute, and a second for each MiB.
@@ -44,29 +42,27 @@ export async function streamSnapshot(
   destroyWhenSilent(socket, maxSilenceMillis);
   try {
     if (signal.aborted) throw new Error("Snapshot was cancelled");
-    const welcomes: (number | undefined)[] = [];
+    let welcomes = 0;
     converse(socket, [FrameKind.hello, encodeHello(hello)], (kind, payload) => {
-      if (kind === FrameKind.welcome) welcomes.push(payload[0]);
+      if (kind === FrameKind.welcome) welcomes += 1;
       else if (kind !== FrameKind.pong) socket.destroy(new Error(decodeRefusal(payload).message));
     });
-    await until(socket, () => welcomes.length >= 1);
+    await until(socket, () => welcomes >= 1);
     await write(socket, FrameKind.snapshotBegin, [snapshot.message]);
-    const hash = welcomes[0] === acceptsCrc ? undefined : createHash("sha256");
     const crc = Buffer.alloc(4);
     for await (const chunk of snapshot.chunks) {
-      if (hash === undefined) crc.writeUInt32LE(crc32(chunk, crc.readUInt32LE()));
-      else hash.update(chunk);
+      crc.writeUInt32LE(crc32(chunk, crc.readUInt32LE()));
       await write(socket, FrameKind.snapshotChunk, [chunk]);
       onSent(chunk.length);
     }
-    await write(socket, FrameKind.snapshotEnd, [hash?.digest() ?? crc]);
+    await write(socket, FrameKind.snapshotEnd, [crc]);
     // The leader keeps its log for the peer meanwhile, so pongs alone must not do for ever.
     const millis = minConfirmMillis + (1_000 * snapshot.sizeBytes) / minCheckBytesPerSecond;
     const late = new Error(
       `Cannot send snapshot: peer has not confirmed it in ${Math.round(millis / 1000)} s`,
     );
     const timer = setTimeout(() => socket.destroy(late), millis);
-    await until(socket, () => welcomes.length >= 2).finally(() => clearTimeout(timer));
+    await until(socket, () => welcomes >= 2).finally(() => clearTimeout(timer));
   } finally {
     stopWaiting();
     socket.destroy();

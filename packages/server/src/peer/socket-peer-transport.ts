@@ -7,12 +7,14 @@ import type {
 } from "@quorate/member";
 import type { Runtime } from "@quorate/platform";
 import type { MemberId } from "@quorate/raft";
+import { softwareVersion } from "../version.ts";
 import { peerProtocolVersion, type Hello } from "./handshake.ts";
 import type { JoinResponder } from "./join-frames.ts";
 import { PeerLink, peerLinkOptionsFor, type PeerLinkOptions } from "./peer-link.ts";
 import { PeerListener } from "./peer-listener.ts";
 import { PeerReports } from "./peer-reports.ts";
 import { PeerSockets } from "./peer-sockets.ts";
+import { ReleaseCheck } from "./release-check.ts";
 import { streamSnapshot } from "./snapshot-sender.ts";
 
 /** The identity of this member and the settings of its connections. */
@@ -60,6 +62,7 @@ export class SocketPeerTransport implements PeerTransport {
   readonly #dependencies: SocketPeerTransportDependencies;
   readonly #listener: PeerListener;
   readonly #reports: PeerReports;
+  readonly #releaseCheck: ReleaseCheck;
   readonly #links = new Map<MemberId, { readonly link: PeerLink; readonly address: PeerAddress }>();
 
   constructor(options: SocketPeerTransportOptions, dependencies: SocketPeerTransportDependencies) {
@@ -68,6 +71,7 @@ export class SocketPeerTransport implements PeerTransport {
     const { clusterId, memberId, nameOf = (id) => id.toString(16) } = options;
     const { clock, logger, peerSockets = new PeerSockets() } = dependencies;
     this.#reports = new PeerReports({ clock, logger, nameOf });
+    this.#releaseCheck = new ReleaseCheck(peerSockets, dependencies);
     this.#listener = new PeerListener(
       {
         clusterId,
@@ -81,6 +85,7 @@ export class SocketPeerTransport implements PeerTransport {
         logger,
         peerSockets,
         reports: this.#reports,
+        releaseCheck: this.#releaseCheck,
         handler: dependencies.handler,
         respondToJoin: dependencies.respondToJoin,
         onReceived: (from, bytes) => {
@@ -123,7 +128,7 @@ export class SocketPeerTransport implements PeerTransport {
       if (this.#links.has(memberId)) continue;
       this.#links.set(memberId, { link: this.#dial(address), address });
     }
-    this.#listener.refuseRemoved();
+    this.#listener.refuseUnwanted();
   }
 
   connectedSince(memberId: MemberId): number | undefined {
@@ -148,15 +153,16 @@ export class SocketPeerTransport implements PeerTransport {
 
   #hello(to: MemberId, purpose: Hello["purpose"]): Hello {
     const { clusterId, memberId, peerUrls } = this.#options;
-    const protocol = peerProtocolVersion;
-    return { protocol, clusterId, from: memberId, to, purpose, peerUrls: peerUrls() };
+    const versions = { protocol: peerProtocolVersion, release: softwareVersion };
+    return { ...versions, clusterId, from: memberId, to, purpose, peerUrls: peerUrls() };
   }
 
   #dial({ memberId, peerUrls }: PeerAddress): PeerLink {
     const { handler, meter } = this.#dependencies;
     const { electionTimeoutMillis = 1_000, link } = this.#options;
     const options = { ...peerLinkOptionsFor(electionTimeoutMillis), ...link };
-    return new PeerLink(this.#hello(memberId, "messages"), peerUrls, options, this.#dependencies, {
+    const dependencies = { ...this.#dependencies, releaseCheck: this.#releaseCheck };
+    return new PeerLink(this.#hello(memberId, "messages"), peerUrls, options, dependencies, {
       onConnected: (url) => {
         this.#reports.connected(memberId, url);
         meter.connection(memberId, true);
@@ -172,6 +178,10 @@ export class SocketPeerTransport implements PeerTransport {
       onRefused: (url, refusal) => {
         this.#reports.refusedBy(memberId, url, refusal);
         if (refusal.reason === "removed") handler.onRemoved(refusal.message);
+      },
+      onTooOld: (url, refusal) => {
+        this.#reports.tooOld(memberId, url, refusal);
+        this.#listener.refuseUnwanted();
       },
       onRoundTrip: (seconds) => {
         meter.roundTrip(memberId, seconds);

@@ -13,7 +13,6 @@ import { encodeAuthChange, rootName, type AuthChange } from "@quorate/state-mach
 import { maxRowKeyBytes } from "@quorate/mvcc";
 import { codeOf } from "@quorate/platform";
 import { propose, unary, whenLinearizable, type Reply } from "../calls.ts";
-import { whenSupported } from "../cluster/features.ts";
 import { headerOf, type ServiceContext } from "../service-context.ts";
 import { ServiceError } from "../status.ts";
 import { usersMissing } from "./access.ts";
@@ -95,8 +94,7 @@ function changing<Request, RequestInit, Response>(
   toChange: (request: Request) => AuthChange | Promise<AuthChange>,
 ): RpcMethod {
   return unary(context, method, (request, reply) => {
-    whenUsersAreSupported(context)
-      .then(() => toChange(request))
+    Promise.try(toChange, request)
       .then((message) => {
         propose(context, {
           call: reply.call,
@@ -111,7 +109,7 @@ function changing<Request, RequestInit, Response>(
   });
 }
 
-/** Checked before the log, too: a member of an earlier release would stop at a longer name. */
+/** Checked before the log, so that the error says what is expected. */
 function checkLength(name: string): void {
   const bytes = Buffer.byteLength(name);
   if (bytes <= maxRowKeyBytes) return;
@@ -119,11 +117,6 @@ function checkLength(name: string): void {
     code: StatusCode.INVALID_ARGUMENT,
     message: `etcdserver: the name has ${bytes} bytes, expected at most ${maxRowKeyBytes}`,
   });
-}
-
-/** Once the log has a change of users or roles, every member has had to apply one. */
-async function whenUsersAreSupported(context: ServiceContext): Promise<void> {
-  if (context.member.state.auth.revision === 1) await whenSupported(context, "users");
 }
 
 /** bcrypt's hash, which a client may also have made itself. Without either nobody can sign in. */
