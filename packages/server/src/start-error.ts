@@ -53,7 +53,7 @@ export function commandName(
   if (environment["npm_lifecycle_event"] === "npx") return "npx quorate";
   // A host with the archive or the Debian package may have no other Node.
   const launcher = program.replace(
-    /\/lib\/quorate\/packages\/server\/bin\/quorate\.js$/,
+    /\/lib\/quorate\/dist\/bin\/quorate\.js$/,
     "/bin/quorate",
   );
   if (launcher !== program) return quote(launcher);
