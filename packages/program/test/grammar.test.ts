@@ -39,6 +39,6 @@ test("parseAddress reads a host and a port", () => {
 });
 
 test("softwareVersion is that of the package", () => {
-  const text = readFileSync(new URL("../package.json", import.meta.url), "utf8");
+  const text = readFileSync(new URL("../../../package.json", import.meta.url), "utf8");
   assert.equal(softwareVersion, JSON.parse(text).version);
 });
