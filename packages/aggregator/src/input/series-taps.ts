@@ -11,7 +11,6 @@
  * ```
  */
 import type { ServerResponse } from "node:http";
-import { releasedWords } from "@quorate/api";
 import { FingerprintSet } from "@quorate/encoding";
 import { type Access, type Call, HttpError, type Route, route } from "@quorate/http";
 import { messageOf, type Timers } from "@quorate/platform";
@@ -93,7 +92,7 @@ export class SeriesTaps {
     this.#taps.add(tap);
     response.writeHead(200, { "content-type": "text/plain; charset=utf-8" });
     tap.write(
-      `# The series that arrive within ${seconds} s${others.length > 0 ? releasedWords["other-entrances"] + others.join(" ") : ""}\n`,
+      `# The series that arrive within ${seconds} s${others.length > 0 ? `, also at ${others.join(" ")}` : ""}\n`,
     );
     const keepAlive = (): void => {
       tap.write("\n");

@@ -2,7 +2,6 @@
  * All that a replica does while it leads: it orders requests, closes windows, replicates, and
  * sends.
  */
-import { releasedWords } from "@quorate/api";
 import { type Client, EtcdError } from "@quorate/client";
 import { type Logger, sleep, within } from "@quorate/platform";
 import { passThroughWindow, progressId } from "../model/flush.ts";
@@ -67,7 +66,8 @@ export interface Membership {
 const drainMillis = 1_000;
 /** For this long after an overload, lagging senders are not reported as late. */
 const overloadMillis = 30_000;
-const overloaded = `the aggregator takes samples ${releasedWords.overloaded} than senders offer them`;
+// `quoratectl doctor` looks for the words "more slowly".
+const overloaded = "the aggregator takes samples more slowly than senders offer them";
 
 export class Leadership {
   readonly leader: Leader;
