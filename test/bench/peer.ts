@@ -102,7 +102,12 @@ export class Peer {
     const keyFile = join(probe, "key.pem");
     const isTls = access === "tls";
     if (isTls) {
-      makeSelfSigned({ certFile, keyFile, hosts: ["127.0.0.1"], validMillis: certificateMillis });
+      await makeSelfSigned({
+        certFile,
+        keyFile,
+        hosts: ["127.0.0.1"],
+        validMillis: certificateMillis,
+      });
     }
     const starting = startEtcdCluster(members, {
       clientScheme: isTls ? "https" : "http",

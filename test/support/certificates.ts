@@ -3,7 +3,7 @@ import { generateKeyPairSync, randomInt, sign, type KeyObject } from "node:crypt
 import { writeFileSync } from "node:fs";
 import { isIPv4 } from "node:net";
 import { join } from "node:path";
-import { DerTag, encodeDer, encodeObjectId } from "@quorate/platform";
+import { DerTag, encodeDer, encodeObjectId } from "./der.ts";
 
 /** A certificate and its key. */
 export interface Issued {

@@ -48,7 +48,6 @@ export { CertificateError } from "./tls/certificate-error.ts";
 export { readCertificateFields } from "./tls/certificate-fields.ts";
 export { trustOptions } from "./tls/certificate-files.ts";
 export { Certificates } from "./tls/certificates.ts";
-export { DerTag, encodeDer, encodeObjectId } from "./tls/der.ts";
 export { checkCaller, checkServerIdentity, commonName } from "./tls/identity.ts";
 export { RefusalLog } from "./tls/refusal-log.ts";
 export { type Caller, TlsAcceptor } from "./tls/tls-acceptor.ts";

@@ -1,11 +1,12 @@
 import assert from "node:assert/strict";
 import * as fc from "fast-check";
 import { issue, revoke, toPem } from "../../../test/support/certificates.ts";
+import { encodeDer } from "../../../test/support/der.ts";
 import { damage, fuzz, fuzzBytes, fuzzDamage } from "../../../test/support/fuzz.ts";
 import { growsLinearly } from "../../../test/support/growth.ts";
 import { CertificateError } from "../src/tls/certificate-error.ts";
 import { readCertificateFields } from "../src/tls/certificate-fields.ts";
-import { DerReader, DerTag, encodeDer } from "../src/tls/der.ts";
+import { DerReader, DerTag } from "../src/tls/der.ts";
 import { isValidFor } from "../src/tls/identity.ts";
 import { readPem } from "../src/tls/pem.ts";
 import { RevocationList } from "../src/tls/revocation-list.ts";

@@ -103,7 +103,7 @@ async function run({ options, settings, warnings }: Start): Promise<void> {
     const { SelfHealingServer } = await import("./self-healing.ts");
     const { nodeSurroundings } = await import("./node/node-surroundings.ts");
     const onStarted = (started: RunningServer): void => void announce(started, systemd, logger);
-    const world = nodeSurroundings(options, logger, onStarted);
+    const world = await nodeSurroundings(options, logger, onStarted);
     server = new SelfHealingServer(options, world, { onFatal: die, onRemoved });
     await server.start();
   } catch (error) {

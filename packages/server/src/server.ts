@@ -48,7 +48,11 @@ import { compactThroughLog } from "./services/kv/compaction.ts";
 import { SpaceReclaimer } from "./services/maintenance/space-reclaimer.ts";
 import { createHeaderEncoder, type ServiceContext } from "./services/service-context.ts";
 import { defaultMaxHeldBytes, SliceScheduler } from "./services/slice-scheduler.ts";
-import { openCertificates, reportCertificates } from "./tls/member-certificates.ts";
+import {
+  makeOwnCertificates,
+  openCertificates,
+  reportCertificates,
+} from "./tls/member-certificates.ts";
 import { protocolVersion } from "./version.ts";
 
 /** A running server. */
@@ -92,6 +96,7 @@ export async function startServer(
   const { listenClientUrls, listenClientHttpUrls = [] } = options.member;
   const httpUrls = [...listenClientHttpUrls, ...options.member.listenMetricsUrls];
   const { clientTls, peerTls, tracing } = options.member;
+  await makeOwnCertificates(options.member);
   const certificates = clientTls && openCertificates(clientTls, logger);
   const peerCertificates = peerTls && openCertificates(peerTls, logger);
   const clock = new NodeClock();

@@ -5,14 +5,15 @@ import { PeerSockets } from "../peer/peer-sockets.ts";
 import { RecoveryHost } from "../recovery/recovery-host.ts";
 import type { Surroundings } from "../self-healing.ts";
 import { type RunningServer, type ServerLogger, startServer } from "../server.ts";
-import { openCertificates } from "../tls/member-certificates.ts";
+import { makeOwnCertificates, openCertificates } from "../tls/member-certificates.ts";
 
 /** The real clock, files and sockets of a process. @throws CertificateError */
-export function nodeSurroundings(
+export async function nodeSurroundings(
   options: ServerOptions,
   logger: ServerLogger,
   onStarted: (server: RunningServer) => void,
-): Surroundings {
+): Promise<Surroundings> {
+  await makeOwnCertificates(options.member);
   const { join, peerTls } = options.member;
   const host = join && new RecoveryHost(options, join, logger);
   const timers = new NodeTimers();

@@ -1,12 +1,21 @@
 import { Certificates, type Logger } from "@quorate/platform";
+import type { ServerOptions } from "../config/options.ts";
 import type { NodeMetrics } from "../node/node-metrics.ts";
 import { makeSelfSigned } from "./self-signed.ts";
 import type { TlsSettings } from "./tls-settings.ts";
 
+/** Makes the certificates that a member signs itself. Call it before {@link openCertificates}. */
+export async function makeOwnCertificates({
+  clientTls,
+  peerTls,
+}: ServerOptions["member"]): Promise<void> {
+  for (const selfSigned of [clientTls?.selfSigned, peerTls?.selfSigned])
+    if (selfSigned !== undefined) await makeSelfSigned(selfSigned);
+}
+
 /** Loads the certificates of one side. @throws CertificateError for files that cannot be used. */
 export function openCertificates(settings: TlsSettings, logger: Logger): Certificates {
   const { selfSigned, minVersion, maxVersion, ciphers } = settings;
-  if (selfSigned !== undefined) makeSelfSigned(selfSigned);
   const protocol = { minVersion, maxVersion, ...(ciphers !== undefined && { ciphers }) };
   // If this member signs its own certificate, so do the others.
   const isServerVerified = selfSigned === undefined;
