@@ -7,7 +7,7 @@
  *            └─ write ──► proposeAs ──► log ──► permission when it is applied
  * ```
  */
-import { type AuthenticateRequest, releasedWords, type TxnRequest, type User } from "@quorate/api";
+import { type AuthenticateRequest, type TxnRequest, type User } from "@quorate/api";
 import { type RpcCall, StatusCode } from "@quorate/grpc";
 import type { Member } from "@quorate/member";
 import type { Key } from "@quorate/mvcc";
@@ -52,7 +52,8 @@ export function usersMissing(): ServiceError {
   return new ServiceError("permission-denied", {
     code: StatusCode.PERMISSION_DENIED,
     message:
-      `etcdserver: permission denied: this cluster serves only root's certificate ${releasedWords["users-missing"]}; ` +
+      // The client looks for the words "until it has users".
+      "etcdserver: permission denied: this cluster serves only root's certificate until it has users; " +
       'run "quoratectl init FILE --users"',
   });
 }
