@@ -35,7 +35,7 @@ export function tierOf(path: string): string {
   return rows.find(([pattern]) => pattern.test(path))?.[1] ?? "logic";
 }
 
-/** Such a file needs a build, and gets a process of its own. */
+/** Whether a file starts programs. If so, it needs a build, and gets a process of its own. */
 export function startsPrograms(path: string): boolean {
   return !["logic", "schedules"].includes(tierOf(path));
 }
