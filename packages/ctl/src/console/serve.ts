@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { rm } from "node:fs/promises";
 import { createServer } from "node:http";
 import { dirname } from "node:path";
-import { connect, createHttp2Channel } from "@quorate/client";
+import { connect } from "@quorate/client";
 import {
   connectForBrowser,
   type ConsoleOptions,
@@ -41,7 +41,6 @@ async function serveMember(context: Context, socket: string): Promise<void> {
   await using client = connect({
     endpoints: context.globals.endpoints,
     ...memberTimeLimits,
-    runtime: { createChannel: createHttp2Channel },
   });
   const guard = { allowedHosts: ["*"], corsOrigins: [] };
   await using app = await createConsole({
