@@ -128,7 +128,7 @@ const routed = (...routers: readonly Partial<RouterReport>[]) => {
   return { aggregators: { ...aggregators, routers: all } } as Partial<Facts>;
 };
 const route = (fields: Partial<RouteStatus>) => {
-  const counts = { backlogBytes: 0, sentSamples: 9, droppedSamples: 0 };
+  const counts = { sentSamples: 9 };
   return routed({
     routes: [{ id: "y", url: "http://y", shardSet: 1, isLeading: false, ...counts, ...fields }],
   });

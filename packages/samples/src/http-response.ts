@@ -112,10 +112,3 @@ function encode(number: number, message: string): Uint8Array {
   writer.string(message);
   return writer.finish();
 }
-
-/** @deprecated Use {@link HttpResponse}. */
-export type HttpAnswer = HttpResponse;
-/** @deprecated Use {@link responseToTaken}. */
-export const answerTaken: typeof responseToTaken = responseToTaken;
-/** @deprecated Use {@link responseToFailure}. */
-export const answerFailure: typeof responseToFailure = responseToFailure;

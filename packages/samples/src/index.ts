@@ -3,21 +3,13 @@ export { encodeHistogram } from "./encode-histogram.ts";
 export { readHttpBody } from "./http-body.ts";
 export {
   httpInput,
-  type HttpRequest,
   inputPaths,
   inputProtocol,
   maxInputBytes,
   packedHttpInput,
   parseTenant,
 } from "./http-input.ts";
-export {
-  answerFailure,
-  answerTaken,
-  type HttpAnswer,
-  type HttpResponse,
-  responseToFailure,
-  responseToTaken,
-} from "./http-response.ts";
+export { type HttpResponse, responseToFailure, responseToTaken } from "./http-response.ts";
 export type { InputCounts, SkipReason } from "./input-counts.ts";
 export { InputError } from "./input-error.ts";
 export { hashedLayoutOf, hashLabels } from "./label-hash.ts";
@@ -36,7 +28,7 @@ export {
 } from "./native-histogram.ts";
 export { readBatch, rereadBatch } from "./read-batch.ts";
 export { readInput } from "./read-input.ts";
-export type { Input, InputFormat, PackedInput, SampleSink, SeriesKind } from "./sample-sink.ts";
+export type { Input, PackedInput, SeriesKind } from "./sample-sink.ts";
 export { Scratch } from "./scratch.ts";
 export {
   type FamilyMetadata,

@@ -146,8 +146,6 @@ export const aggregatorCommands: Group<Context> = {
         command({
           name: "upgrade",
           summary: "keep all series of a histogram in one shard, as new placements do",
-          details:
-            "All instances must be running and upgraded: earlier releases cannot read the placement afterwards.",
           examples: [
             ["aggregator placement upgrade", "takes effect at a window boundary, like a move"],
           ],

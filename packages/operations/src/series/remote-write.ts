@@ -1,15 +1,15 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import {
-  answerFailure,
-  answerTaken,
   decodeLabels,
-  type HttpAnswer,
+  type HttpResponse,
   httpInput,
   inputProtocol,
   readHttpBody,
   readBatch,
   familyTypes,
   listSeries,
+  responseToFailure,
+  responseToTaken,
 } from "@quorate/samples";
 import { anyone, createRouter, guardOf, HttpListener, route } from "@quorate/http";
 import { NodeTimers, within } from "@quorate/platform";
@@ -65,7 +65,7 @@ async function receive(
   const { url = "", method = "", headers } = request;
   // Any path is for remote write, unless it belongs to another protocol.
   const path = inputProtocol(url) === undefined ? "/api/v1/write" : url;
-  let answer: HttpAnswer;
+  let answer: HttpResponse;
   try {
     const body = await readHttpBody(request);
     const input = httpInput({
@@ -89,9 +89,9 @@ async function receive(
       exemplars: batch.exemplarCount,
       skipped: batch.skipped,
     };
-    answer = answerTaken(input.format, counts);
+    answer = responseToTaken(input.format, counts);
   } catch (error) {
-    answer = answerFailure({ path, headers }, error);
+    answer = responseToFailure({ path, headers }, error);
   }
   response.writeHead(answer.status, answer.headers).end(answer.body);
 }
