@@ -1,4 +1,4 @@
-# The output of deploy/helm (2432d7a68931); test/README.md says how to renew it.
+# The output of deploy/helm (594738fc543f); test/README.md says how to renew it.
 ---
 # Source: quorate/templates/agents.yaml
 apiVersion: v1
@@ -62,6 +62,7 @@ spec:
             - "--tls-key-file=/etc/quorate/tls/tls.key"
           env:
             - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+            - { name: NODE_COMPILE_CACHE, value: /tmp/compile-cache }
             - { name: NODE_NAME, valueFrom: { fieldRef: { fieldPath: spec.nodeName } } }
             - { name: NODE_IP, valueFrom: { fieldRef: { fieldPath: status.hostIP } } }
           ports:

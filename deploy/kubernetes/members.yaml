@@ -1,4 +1,4 @@
-# The output of deploy/helm (2432d7a68931); test/README.md says how to renew it.
+# The output of deploy/helm (594738fc543f); test/README.md says how to renew it.
 ---
 # Source: quorate/templates/members.yaml
 apiVersion: policy/v1
@@ -105,6 +105,7 @@ spec:
             - "--trusted-ca-file=/etc/quorate/tls/ca.crt"
           env:
             - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+            - { name: NODE_COMPILE_CACHE, value: /tmp/compile-cache }
             # Once the setup job has recorded the cluster, members without data never found another.
             - { name: QUORATE_INITIAL_CLUSTER_STATE, valueFrom: { configMapKeyRef: { name: quorate-state, key: cluster, optional: true } } }
           ports:

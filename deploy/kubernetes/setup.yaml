@@ -1,4 +1,4 @@
-# The output of deploy/helm (2432d7a68931); test/README.md says how to renew it.
+# The output of deploy/helm (594738fc543f); test/README.md says how to renew it.
 ---
 # Source: quorate/templates/setup.yaml
 apiVersion: v1
@@ -84,7 +84,7 @@ subjects:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: quorate-setup-7bc38cd4
+  name: quorate-setup-e78c337e
 spec:
   # Each attempt waits two minutes for the members.
   backoffLimit: 30
@@ -112,6 +112,7 @@ spec:
           command: ["node","/etc/quorate/setup/setup.mjs","quorate","quorate","quorate-token-prometheus/token","quorate-token-traefik/token"]
           env:
             - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+            - { name: NODE_COMPILE_CACHE, value: /tmp/compile-cache }
             - { name: NODE_EXTRA_CA_CERTS, value: /etc/quorate/setup/ca.crt }
           resources:
             requests:

@@ -1,4 +1,4 @@
-# The output of deploy/helm (2432d7a68931); test/README.md says how to renew it.
+# The output of deploy/helm (594738fc543f); test/README.md says how to renew it.
 ---
 # Source: quorate/templates/users.yaml
 apiVersion: v1
@@ -51,6 +51,7 @@ spec:
           command: ["sleep","infinity"]
           env:
             - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+            - { name: NODE_COMPILE_CACHE, value: /tmp/compile-cache }
             - { name: QUORATECTL_PROFILE, value: /etc/quorate/admin/profile.yaml }
           resources:
             requests:
@@ -82,7 +83,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: quorate-users-42151b13
+  name: quorate-users-53b6bc23
 spec:
   # Each attempt waits two minutes for the members.
   backoffLimit: 30
@@ -111,6 +112,7 @@ spec:
             - "--out=/etc/quorate"
           env:
             - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+            - { name: NODE_COMPILE_CACHE, value: /tmp/compile-cache }
             # This pod waits for the record of the cluster, so no client can write before there is one.
             - { name: CLUSTER_STATE, valueFrom: { configMapKeyRef: { name: quorate-state, key: cluster } } }
             - { name: QUORATECTL_PROFILE, value: /etc/quorate/admin/profile.yaml }
