@@ -27,7 +27,7 @@ test("the examples, the README and the manual import only what a user can instal
 
 function importsOf(file: string): string[] {
   const specifier =
-    /(?<=^(?:import|export|\})[^"\n]* from "|^import "|(?:\bimport|require)\(")[^"]+/gm;
+    /(?<=^(?:import|export|\})[^"\n]* from "|^import "|(?<![.#])\b(?:import|_*require)\(")[^"]+/gm;
   return readFileSync(file, "utf8").match(specifier) ?? [];
 }
 
