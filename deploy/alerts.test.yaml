@@ -257,6 +257,33 @@ tests:
           - { labels: '{alertname="QuorateAggregatorReceiverStale", url="slow"}', value: 1 }
           - { labels: '{alertname="QuorateAggregatorSenderLate"}', value: 1 }
 
+  - name: the longest hold of pass-through samples only warns, even after a failover, but a longer delay is critical
+    interval: 5s
+    input_series:
+      # A hold of 70 s, with no lateness to cover a part of it.
+      - series: 'quorate_aggregator_receiver_overdue_seconds{url="held", kind="pass-through"}'
+        values: "0+5x14 0x10"
+      # Nothing new for a failover of 25 s, and then for such a hold.
+      - series: 'quorate_aggregator_receiver_newest_timestamp_seconds{url="held", kind="pass-through"}'
+        values: "0x19 100+5x5"
+      - series: 'quorate_aggregator_receiver_usual_age_seconds{url="held", kind="pass-through"}'
+        values: "0x25"
+      - series: 'quorate_aggregator_receiver_overdue_seconds{url="failing", kind="pass-through"}'
+        values: "0+5x25"
+      - series: 'quorate_aggregator_receiver_newest_timestamp_seconds{url="silent", kind="pass-through"}'
+        values: "0x25"
+      - series: 'quorate_aggregator_receiver_usual_age_seconds{url="silent", kind="pass-through"}'
+        values: "0x25"
+    promql_expr_test:
+      - expr: count by (url, severity) (max_over_time(ALERTS{alertname="QuorateAggregatorReceiverStale"}[5m]))
+        eval_time: 2m
+        exp_samples:
+          - { labels: '{url="held", severity="warning"}', value: 1 }
+          - { labels: '{url="failing", severity="warning"}', value: 1 }
+          - { labels: '{url="failing", severity="critical"}', value: 1 }
+          - { labels: '{url="silent", severity="warning"}', value: 1 }
+          - { labels: '{url="silent", severity="critical"}', value: 1 }
+
   - name: it is critical if all aggregators are down or have vanished, or all of one shard set
     interval: 15s
     input_series:

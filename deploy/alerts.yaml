@@ -149,14 +149,27 @@ groups:
       - alert: QuorateAggregatorReceiverStale
         # It has no `for`, so that it precedes alerts that wait for a minute. Only leaders have the metrics.
         # The second part takes the age by the time of the scrape, and so trusts no aggregator's clock.
+        # The aggregator itself may hold pass-through samples for 70 s, so those get that much more.
         expr: >-
-          quorate_aggregator_receiver_overdue_seconds > 30
-          or timestamp(quorate_aggregator_receiver_newest_timestamp_seconds)
+          quorate_aggregator_receiver_overdue_seconds{kind="results"} > 30
+          or quorate_aggregator_receiver_overdue_seconds > 100
+          or timestamp(quorate_aggregator_receiver_newest_timestamp_seconds{kind="results"})
           - quorate_aggregator_receiver_newest_timestamp_seconds - quorate_aggregator_receiver_usual_age_seconds > 30
+          or timestamp(quorate_aggregator_receiver_newest_timestamp_seconds)
+          - quorate_aggregator_receiver_newest_timestamp_seconds - quorate_aggregator_receiver_usual_age_seconds > 100
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} is {{ $value | humanizeDuration }} late with {{ $labels.kind }} for {{ $labels.url }}"
           description: Alerts that read them may be wrong. quoratectl doctor names the cause, such as a sender, overload, a clock or the receiver.
+      - alert: QuorateAggregatorReceiverStale
+        expr: >-
+          quorate_aggregator_receiver_overdue_seconds{kind="pass-through"} > 30
+          or timestamp(quorate_aggregator_receiver_newest_timestamp_seconds{kind="pass-through"})
+          - quorate_aggregator_receiver_newest_timestamp_seconds - quorate_aggregator_receiver_usual_age_seconds > 30
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} is {{ $value | humanizeDuration }} late with {{ $labels.kind }} for {{ $labels.url }}"
+          description: Alerts that read them may be wrong. After an outage they can wait 70 s for older samples. quoratectl doctor names the cause.
       - alert: QuorateAggregatorSenderLate
         expr: quorate_aggregator_sender_lag_seconds > 45
         for: 1m
