@@ -1,17 +1,6 @@
-export {
-  checkLinearizability,
-  type CheckOptions,
-  type Counterexample,
-  type Judgement,
-} from "./check.ts";
+export { checkLinearizability } from "./check.ts";
 export { formatCounterexample } from "./counterexample.ts";
-export {
-  InvalidHistoryError,
-  isCompleted,
-  type CompletedOperation,
-  type Operation,
-  type PendingOperation,
-} from "./history.ts";
+export { InvalidHistoryError, isCompleted, type Operation } from "./history.ts";
 export { partitionBy, type Model } from "./model.ts";
 export {
   registerModel,
@@ -20,21 +9,8 @@ export {
   type RegisterState,
 } from "./models/register.ts";
 export {
-  versionedRegisterModel,
-  type VersionedChange,
-  type VersionedCondition,
   type VersionedInput,
   type VersionedOutput,
-  type VersionedState,
-  type VersionedValue,
+  versionedRegisterModel,
 } from "./models/versioned-register.ts";
-export {
-  mapModel,
-  type MapCondition,
-  type MapInput,
-  type MapOutput,
-  type MapRange,
-  type MapState,
-  type MapStep,
-  type MapStepOutput,
-} from "./models/map.ts";
+export { type MapInput, mapModel, type MapOutput, type MapStep } from "./models/map.ts";

@@ -32,7 +32,7 @@ export type DataDrivenHandler = (command: DataDrivenCommand) => string | Promise
  * @throws AssertionError at the first output that differs, naming file and line.
  * @remarks The format is that of cockroachdb/datadriven, which etcd-io/raft uses too.
  */
-export async function runDataDriven(
+async function runDataDriven(
   filePath: string,
   handler: DataDrivenHandler,
   isRewriting: boolean = process.env["REWRITE"] === "1",

@@ -1,15 +1,8 @@
 export {
-  runDataDriven,
-  testDataDirectory,
   type DataDrivenCommand,
   type DataDrivenHandler,
+  testDataDirectory,
 } from "./data-driven.ts";
-export {
-  RecordingCounter,
-  RecordingGauge,
-  RecordingHistogram,
-  RecordingLogger,
-  type LogRecord,
-} from "./recording.ts";
-export { describeFileSystem, type FileSystemFixture } from "./file-system-suite.ts";
-export { describeTimers, type TimersFixture } from "./timers-suite.ts";
+export { RecordingCounter, RecordingHistogram, RecordingLogger } from "./recording.ts";
+export { describeFileSystem } from "./file-system-suite.ts";
+export { describeTimers } from "./timers-suite.ts";

@@ -1,5 +1,5 @@
 import type { LogField, Logger, LogLevel } from "../../../packages/platform/src/logger.ts";
-import type { Counter, Gauge, Histogram } from "../../../packages/platform/src/meter.ts";
+import type { Counter, Histogram } from "../../../packages/platform/src/meter.ts";
 
 /** One line that a {@link RecordingLogger} kept. */
 export interface LogRecord {
@@ -61,15 +61,6 @@ export class RecordingCounter implements Counter {
 
   add(amount: number = 1): void {
     this.total += amount;
-  }
-}
-
-/** Keeps the last value. */
-export class RecordingGauge implements Gauge {
-  value: number | undefined;
-
-  set(value: number): void {
-    this.value = value;
   }
 }
 
