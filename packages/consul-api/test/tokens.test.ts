@@ -18,7 +18,7 @@ for (const code of ["permission-denied", "user-empty"] as const) {
     };
     const get = () => Promise.reject(new ServerError("permission-denied", "", failure));
     const tokens = new Tokens(
-      { auth, get, runtime: client.runtime } as unknown as typeof client,
+      { auth, get, runtime: client.runtime, closed: client.closed } as unknown as typeof client,
       layout,
     );
     try {
