@@ -18,7 +18,6 @@
  */
 import {
   services,
-  standsFor,
   watchCancelReasons,
   type WatchCreateRequestInit,
   type WatchResponse,
@@ -438,7 +437,7 @@ function endOf(response: WatchResponse, nextRevision: number): Error {
 
 /** Whether a member with `--require-users` has refused a call because there are none. */
 function isAwaitingUsers(error: Error): boolean {
-  return error instanceof ServerError && standsFor(error.message, "users-missing");
+  return error instanceof ServerError && error.message.includes("until it has users");
 }
 
 /** Whether neither another endpoint nor a later attempt can succeed. */
