@@ -4,7 +4,6 @@ export {
   messageDepthMax,
   Reader,
   readUtf8,
-  varintSize as uint32Size,
   WireType,
 } from "@quorate/encoding";
 export { type AcceptedStore, acceptedStoreKey } from "./accepted-store.ts";
@@ -44,12 +43,10 @@ export {
   unknownMethod,
   unknownService,
   unmarshalFailure,
-  type WatchCancelReason,
   watchCancelReasons,
   type WireError,
   type WireErrorCode,
   wireErrors,
-  type WireStatusCode,
 } from "./errors.ts";
 export * from "./gen/authpb.ts";
 export * from "./gen/etcdserverpb.ts";
@@ -65,16 +62,13 @@ export * from "./gen/v3lockpb.ts";
 export { type HistoryFacts, isHistoryGrowing } from "./history-growth.ts";
 export type { MessageField } from "./message-field.ts";
 export type { Method, MethodKind } from "./method.ts";
-export type { ProtoFile } from "./proto-file.ts";
 export {
   formatRefusedProgram,
   parseRefusedProgram,
   type RefusedProgram,
 } from "./refused-program.ts";
-export { releasedWords, standsFor } from "./released-words.ts";
 export {
   bytesSize,
-  checkedUint32Size,
   int32Size,
   int64ExactSize,
   int64Size,
