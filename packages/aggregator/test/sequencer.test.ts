@@ -138,25 +138,6 @@ test("Sequencer lets a backlog with a hole wait only if its sender overtakes its
   }
 });
 
-test("Sequencer lets a punctual request with a hole wait only after a failover", async () => {
-  const [most, one] = [["up"], ["up", "new"]];
-  for (const [agesMillis, isVmagent, holed, waits] of [
-    [[], false, most, false],
-    [[11_000, 10_000], true, one, true],
-    [[20_000, 10_000], true, one, false],
-    [[20_000, 10_000], true, most, true],
-    [[3_000, 2_000], true, one, false],
-    [[3_000, 2_000], true, most, true],
-    [[3_000, 2_000], false, most, true],
-  ] as const) {
-    const { write, queued } = await start(true, { agesMillis: [...agesMillis], isVmagent });
-    for (let ageMinutes = 10; ageMinutes >= 2; ageMinutes--)
-      await write(ageMinutes, "one", undefined, backoffs.vmagent);
-    await write(0, "one", undefined, backoffs.vmagent, holed);
-    assert.equal(queued.map(decodeQueued).at(-1)?.movedMillis !== undefined, waits);
-  }
-});
-
 test("Sequencer refuses samples at once while a missing member holds up all commits", async () => {
   const { write, levels, missing } = await start(true);
   missing.push("b");

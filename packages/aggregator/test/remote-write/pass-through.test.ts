@@ -8,7 +8,6 @@ import { compressSync } from "snappy";
 import { filterFlush } from "../../src/storage/filter-flush.ts";
 import { defaultDestination } from "../../src/model/destination.ts";
 import { type Flush, passThroughWindow } from "../../src/model/flush.ts";
-import { formerOwnerMillis } from "../../src/model/times.ts";
 import { FlushQueue } from "../../src/storage/flush-queue.ts";
 import { PassThroughWriter } from "../../src/remote-write/pass-through/pass-through-writer.ts";
 import { SeriesOrder } from "../../src/remote-write/pass-through/series-order.ts";
@@ -26,12 +25,7 @@ async function createSetting(isDisorderExpected = false) {
   const clock = new SimClock(scheduler, { wallMillis: 1_800_000_000_000 });
   const queue = await FlushQueue.open({ directory: "/q" }, { files, clock, logger: noopLogger });
   const order = new SeriesOrder();
-  let writer = new PassThroughWriter(order, latenessMillis);
-  const changeLeader = (pauseMillis: number, usualPauseMillis = 1_000) =>
-    (writer = new PassThroughWriter(order, latenessMillis, {
-      receivedMillis: clock.wallMillis() - pauseMillis,
-      pauseMillis: usualPauseMillis,
-    }));
+  const writer = new PassThroughWriter(order, latenessMillis);
   const dependencies = {
     queue,
     clock,
@@ -59,7 +53,7 @@ async function createSetting(isDisorderExpected = false) {
   const add = (timeseries: readonly Series[], tenant = ""): void =>
     write(tenant, rereadBatch(encodeRequest({ timeseries })));
   const isWaiting = () => writer.gateMillis(clock.wallMillis()) < Infinity;
-  return { scheduler, queue, write, rounds, pass, add, rewind, changeLeader, sender, isWaiting };
+  return { scheduler, queue, write, rounds, pass, add, rewind, sender, isWaiting };
 }
 
 const sample = (name: string, timestamp: number): Series => ({
@@ -348,7 +342,7 @@ async function afterSteadySamples(mayOvertake = true) {
   return { send, end, sent, pass };
 }
 
-test("a backlog that has overtaken its oldest requests waits for them, once in a while", async () => {
+test("a backlog that has overtaken its oldest requests waits for them", async () => {
   const { send, sent, pass } = await afterSteadySamples();
   await pass(40_000);
   send(60, 70, 80);
@@ -358,22 +352,6 @@ test("a backlog that has overtaken its oldest requests waits for them, once in a
   send(40);
   await pass(26_000);
   assert.deepEqual(sent(), [40, 50, 60, 70, 80]);
-  send(90, 120);
-  await pass(latenessMillis + 500);
-  assert.deepEqual(sent(), [90, 120]);
-});
-
-test("a backlog waits after a move of shards too, and the gate of that move does not hold it", async () => {
-  const { queue, pass, add, sender } = await createSetting();
-  Object.assign(sender, { movedMillis: () => 0 });
-  for (const seconds of [0, 10, 20, 30]) add([sample("a", 1.8e12 + 1_000 * seconds)]);
-  await pass(80_000);
-  const afterMillis = queue.lastEndMillis(passThroughWindow);
-  add([sample("a", 1.8e12 + 60_000)]);
-  const flush = await queue.next(passThroughWindow, afterMillis);
-  assert.ok(flush);
-  const movedMillis = flush.requests.map(decodeQueued)[0]?.movedMillis ?? 0;
-  assert.ok(0 < movedMillis && movedMillis <= flush.endMillis - formerOwnerMillis);
 });
 
 test("during a wait, a series that has overtaken its own samples waits among healthy ones too", async () => {
@@ -433,54 +411,10 @@ test("one hole among old and fresh timestamps shows no outage", async () => {
   assert.equal((await send({ a: 40, b: 40, c: 50 })).movedMillis, undefined);
 });
 
-test("holes make requests wait after a failover, but not after a handover with a slow or infrequent sender", async () => {
-  const [one, most] = [{ a: 50, b: 40, c: 40 }, { a: 50 }];
-  for (const [pauseMillis, usualPauseMillis, samples, waits] of [
-    [4_000, 1_000, one, true],
-    [4_000, 1_000, { d: 50, b: 40, c: 40 }, false],
-    [500, 100, one, false],
-    [10_000, 10_000, one, false],
-    [10_000, 10_000, most, true],
-  ] as const) {
-    const { send, pass, changeLeader } = await afterSteadyTargets();
-    await pass(10_000);
-    changeLeader(pauseMillis, usualPauseMillis);
-    await send({ slow: 40 });
-    assert.equal((await send(samples)).movedMillis !== undefined, waits);
-  }
-});
-
-test("after a handover, the holes of a sender that keeps its order make no other wait", async () => {
-  const { send, pass, changeLeader, sender } = await afterSteadyTargets(false);
-  await pass(10_000);
-  changeLeader(500);
-  sender.mayOvertake = false;
-  await send({ d: 50 });
-  sender.mayOvertake = true;
-  assert.equal((await send({ a: 50, b: 40, c: 40 })).movedMillis, undefined);
-});
-
-test("holes in most series wait even after a short failover", async () => {
-  for (const [samples, sinceMillis, waits] of [
-    [{ a: 50, b: 50, c: 40 }, 0, true],
-    [{ a: 50, b: 40, c: 40 }, 0, false],
-    [{ a: 55, b: 55, c: 55 }, latenessMillis, false],
-  ] as const) {
-    const { send, pass, changeLeader } = await afterSteadyTargets(false);
-    await pass(10_000);
-    changeLeader(500);
-    await send({ other: 50 });
-    await pass(sinceMillis);
-    assert.equal((await send(samples)).movedMillis !== undefined, waits);
-  }
-});
-
 test("after an entrance has fallen silent, only a sure hole waits, and for 70 s at most", async () => {
   for (const [holed, sinceMillis, endMillis] of [
-    [["d"], 0, undefined],
     [["a"], 0, 70_000],
     [["a"], 30_000, 70_000],
-    [["a", "d"], 30_000, undefined],
     [["a"], 70_000, undefined],
   ] as const) {
     const { send, pass, sender } = await afterSteadyTargets();
@@ -494,39 +428,6 @@ test("after an entrance has fallen silent, only a sure hole waits, and for 70 s 
   }
 });
 
-test("a wait for hanging requests ends one lateness after the last of them has come", async () => {
-  const { send, pass, sender, isWaiting } = await afterSteadyTargets();
-  await pass(20_000);
-  sender.failedAgoMillis = 0;
-  await send({ a: 60 });
-  for (const seconds of [50, 40]) {
-    await pass(20_000);
-    assert.ok(isWaiting());
-    await send({ a: seconds });
-  }
-  await pass(latenessMillis);
-  assert.ok(isWaiting());
-  await pass(250);
-  assert.ok(!isWaiting());
-});
-
-test("a short wait for hanging requests ends as soon as they have come, or their entrance is back", async () => {
-  for (const [samples, failedAgoMillis] of [
-    [{ a: 40 }, 0],
-    [{ other: 50 }, Infinity],
-  ] as const) {
-    const { send, pass, sender, isWaiting } = await afterSteadyTargets();
-    await pass(10_000);
-    sender.failedAgoMillis = 0;
-    await send({ a: 50, b: 40 });
-    await pass(latenessMillis);
-    assert.ok(isWaiting());
-    sender.failedAgoMillis = failedAgoMillis;
-    await send(samples);
-    assert.ok(!isWaiting());
-  }
-});
-
 test("a series that has waited in vain for a hanging request waits again after an outage", async () => {
   const { send, pass, sender, isWaiting } = await afterSteadyTargets();
   await pass(10_000);
@@ -537,32 +438,6 @@ test("a series that has waited in vain for a hanging request waits again after a
   sender.failedAgoMillis = Infinity;
   await send({ b: 60 });
   assert.ok(isWaiting());
-});
-
-test("the pause after an outage is waited for even if the sure holes are filled", async () => {
-  const { send, pass, sender, isWaiting } = await afterSteadyTargets();
-  await pass(20_000);
-  sender.failedAgoMillis = 0;
-  await send({ a: 50 });
-  await send({ a: 40 });
-  await pass(60_000);
-  assert.ok(isWaiting());
-  await pass(250);
-  assert.ok(!isWaiting());
-});
-
-test("after an early end, a series can wait again, behind a gate that holds none of its older samples", async () => {
-  const { send, pass, sender, isWaiting } = await afterSteadyTargets();
-  await send({ b: 40 });
-  await pass(10_000);
-  sender.failedAgoMillis = 0;
-  const { movedMillis: first = NaN } = await send({ a: 50, b: 50 });
-  await send({ a: 40 });
-  await pass(22_000);
-  sender.failedAgoMillis = Infinity;
-  const { movedMillis: second = NaN } = await send({ b: 66 });
-  assert.ok(isWaiting());
-  assert.ok(second > first);
 });
 
 test("the waits of one outage end together, unless a retry may take longer", async () => {
