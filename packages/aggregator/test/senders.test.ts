@@ -151,6 +151,9 @@ test("requests may hang at an entrance while it is silent, unless it returns or 
   run(1, sound, both);
   run(31, sound);
   assert.equal(watermarks.failedAgoMillis, 20_000);
+  assert.equal(watermarks.retryMillis, 50_000);
+  run(60, sound);
+  assert.equal(watermarks.retryMillis, 0);
 });
 
 test("a restart with a clock that is ahead does not make live entrances look silent", () => {

@@ -20,7 +20,7 @@ import type { Term } from "../src/pipeline/term.ts";
  */
 async function start(
   passesOriginals: boolean,
-  former: { agesMillis: number[]; isVmagent?: boolean; isSilent?: boolean } = { agesMillis: [] },
+  former: { agesMillis: number[]; isSilent?: boolean } = { agesMillis: [] },
 ) {
   const options = {
     ...{ id: "a", dataDirectory: undefined, passesOriginals, maxSeries: 10 },
@@ -58,8 +58,7 @@ async function start(
   term.append({ kind: "config", config });
   for (const ageMillis of former.agesMillis) {
     const receivedMillis = (log.state.receivedMillis = Date.now() - ageMillis);
-    const expectsDisorder = former.isVmagent;
-    log.state.deliveries.apply({ receivedMillis, newestMillis: receivedMillis, expectsDisorder });
+    log.state.deliveries.apply({ receivedMillis, newestMillis: receivedMillis });
   }
   const senders = new Senders(options.latenessMillis, clock);
   const silent = { entrance: "former/1", sentMillis: 0, heardMillis: 0, heldMillis: 0 };
@@ -73,17 +72,9 @@ async function start(
     hasCurrentRules: () => true,
   });
   const receivedMillis = Date.now();
-  const write = (
-    ageMinutes: number,
-    source = "one",
-    via?: string,
-    backoff?: Backoff,
-    names = ["up"],
-  ) => {
+  const write = (ageMinutes: number, source = "one", via?: string, backoff?: Backoff) => {
     const atMillis = receivedMillis - ageMinutes * 60_000;
-    const bytes = encodeSamples(
-      names.map((name) => ({ labels: { __name__: name }, atMillis, value: 1 })),
-    );
+    const bytes = encodeSamples([{ labels: { __name__: "up" }, atMillis, value: 1 }]);
     const samples = { use: "all", source, tenant: "", canRepeat: true, isPlain: false } as const;
     const batch = readBatch({ format: "prometheus-1", source, receivedMillis, bytes });
     const watermark = { entrance: "a/1", sentMillis: 0, heldMillis: 0, backoff };
@@ -134,7 +125,7 @@ test("Sequencer lets a backlog with a hole wait only if its sender overtakes its
   ] as const) {
     const { write, queued } = await start(true);
     for (const ageMinutes of [7, 6, 5, 2]) await write(ageMinutes, "one", undefined, backoff);
-    assert.equal(queued.map(decodeQueued).at(-1)?.movedMillis !== undefined, waits);
+    assert.equal(queued.map(decodeQueued).at(-1)?.heldUntilMillis !== undefined, waits);
   }
 });
 

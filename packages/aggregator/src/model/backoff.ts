@@ -8,11 +8,18 @@ import { senderRetryMillis } from "./times.ts";
  */
 export type Backoff = readonly [firstMillis: number, share: number, maxMillis: number];
 
+/**
+ * More than the longest default pause between two tries: 45 s for the collector, and 66 s for
+ * vmagent. A request that gets no response is repeated within this time too, by vmagent after 62 s.
+ * So pass-through samples are held for no longer, which `deploy/alerts.yaml` relies on.
+ */
+export const longestPauseMillis = 70_000;
+
 /** Each includes the sender's jitter, and time for the request itself. */
 export const backoffs: Readonly<Record<"prometheus" | "unknown" | SlowSender, Backoff>> = {
   prometheus: [0, 1.1, senderRetryMillis],
-  unknown: [0, 1.1, 70_000],
-  vmagent: [1_500, 1.1, 70_000],
+  unknown: [0, 1.1, longestPauseMillis],
+  vmagent: [1_500, 1.1, longestPauseMillis],
   collector: [8_000, 1.5, 50_000],
 };
 

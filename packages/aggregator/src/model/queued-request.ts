@@ -40,10 +40,11 @@ export interface Envelope {
   /** Whether such old samples have probably come through another replica before. */
   readonly mayBeCopy?: boolean;
   /**
-   * When the series of this pass-through request moved here from another shard set, or when their
-   * wait for overtaken requests ends, whichever is later. Gates go by it; see `gated-queue.ts`.
+   * Until when this pass-through request is held for older samples of its series: the cut-over at
+   * which they moved here, or the end of their sender's retries, whichever is later. See
+   * `gated-queue.ts`.
    */
-  readonly movedMillis?: number | undefined;
+  readonly heldUntilMillis?: number | undefined;
   /** The newest timestamp of these pass-through samples, but no later than their arrival. */
   readonly newestMillis?: number | undefined;
   /** The cluster and replica labels of these pass-through series, if they have a replica label. */
@@ -83,8 +84,14 @@ export function encodeQueued(request: QueuedRequest): Uint8Array {
   return withEnvelope(envelope, [body]);
 }
 
+/** An envelope in JSON. The queues of all releases have the same name for a hold. */
+type StoredEnvelope = Omit<Envelope, "heldUntilMillis"> & {
+  readonly movedMillis?: Envelope["heldUntilMillis"];
+};
+
 function withEnvelope(envelope: Envelope, body: readonly Uint8Array[]): Uint8Array {
-  const json = JSON.stringify(envelope);
+  const { heldUntilMillis: movedMillis, ...rest } = envelope;
+  const json = JSON.stringify({ ...rest, movedMillis } satisfies StoredEnvelope);
   const jsonBytes = Buffer.byteLength(json);
   const head = Buffer.allocUnsafe(1 + varintSize(jsonBytes) + jsonBytes);
   head[0] = envelopeTag;
@@ -186,7 +193,8 @@ function toEnvelope(json: string): Envelope {
     typeof parsed === "object" && parsed !== null && "destination" in parsed,
     "an envelope has a destination",
   );
-  return parsed as Envelope;
+  const { movedMillis, ...rest } = parsed as StoredEnvelope;
+  return movedMillis === undefined ? rest : { ...rest, heldUntilMillis: movedMillis };
 }
 
 function varintOf(value: number): Uint8Array {

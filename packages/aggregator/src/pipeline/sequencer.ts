@@ -85,7 +85,7 @@ export class Sequencer {
 
   constructor(options: PassThroughDelays, dependencies: SequencerDependencies) {
     const { latenessMillis, originalsDelayMillis = 0 } = options;
-    const { budgets, deliveries, order, receivedMillis = 0 } = dependencies.log.state;
+    const { budgets, order, receivedMillis = 0 } = dependencies.log.state;
     this.#beforeMillis = receivedMillis;
     this.#latenessMillis = latenessMillis;
     this.#dependencies = dependencies;
@@ -93,11 +93,10 @@ export class Sequencer {
     this.#passThrough = new PassThroughWriter(
       order,
       Math.max(latenessMillis, originalsDelayMillis),
-      receivedMillis > 0 ? { receivedMillis, pauseMillis: deliveries.pauseMillis } : undefined,
     );
   }
 
-  /** The gate of the first wait for overtaken requests that is not over, or Infinity. */
+  /** The end of the first wait for overtaken requests that is not over, or Infinity. */
   get waitGateMillis(): number {
     return this.#passThrough.gateMillis(this.#dependencies.senders.clock.wallMillis());
   }
@@ -189,10 +188,10 @@ export class Sequencer {
     const path = part.isSingle === true ? undefined : this.#pathOf(source);
     const side = part.via === undefined ? 0 : 1;
     const otherMillis = path?.[1 - side] ?? 0;
-    const mayOvertake = part.watermark?.backoff !== undefined;
-    const { failedAgoMillis } = senders.watermarks;
+    const backoff = part.watermark?.backoff;
+    const { failedAgoMillis, retryMillis } = senders.watermarks;
     // A request that has hung is that old too, and its loss must not pass for a repetition.
-    const mayHaveHung = mayOvertake && failedAgoMillis < patienceMillis;
+    const mayHaveHung = backoff !== undefined && failedAgoMillis < patienceMillis;
     const isBefore =
       !mayHaveHung && (batch.numbers[0] ?? Infinity) <= Math.max(this.#beforeMillis, otherMillis);
     const mayBeCopy =
@@ -226,8 +225,8 @@ export class Sequencer {
       nowMillis,
       afterMillis,
       mayBeCopy,
-      mayOvertake,
-      failedAgoMillis,
+      backoff,
+      retryMillis,
       movedMillis: this.#movesOf(samples),
     };
     const originals = passing && this.#passThrough.write(passing, arrival);

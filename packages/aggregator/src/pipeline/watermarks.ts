@@ -4,7 +4,7 @@
  */
 import type { Clock } from "@quorate/platform";
 import { awaited, type ClosingView, type EntranceView, staying } from "../decide/closing.ts";
-import { type Backoff, backoffs, longerOf, pauseOf } from "../model/backoff.ts";
+import { type Backoff, backoffs, longerOf, longestPauseMillis, pauseOf } from "../model/backoff.ts";
 import type { Watermark } from "../model/routed-part.ts";
 import {
   goneEntranceMillis,
@@ -63,6 +63,13 @@ export class Watermarks implements HoldUps {
     for (const { heardMillis, isStopping } of this.#entrances.values())
       if (nowMillis - heardMillis > behindMillis && isStopping !== true) return 0;
     return nowMillis - this.#lostMillis;
+  }
+
+  /** How much longer senders may retry the requests that have failed or hang at an entrance. */
+  get retryMillis(): number {
+    const outageMillis = (this.#outage?.untilMillis ?? -Infinity) - this.#clock.monotonicMillis();
+    const hangingMillis = longestPauseMillis - this.failedAgoMillis;
+    return Math.max(0, hangingMillis, Math.min(outageMillis, longestPauseMillis));
   }
 
   /** The longest backoff of the senders, if one of them is slower than Prometheus. */
@@ -159,7 +166,7 @@ export class Watermarks implements HoldUps {
     };
   }
 
-  /** Takes over a leader's record. A leader of 0.3.0 has none. */
+  /** Takes over a leader's record, if it has one. */
   adopt(saved: SavedWatermarks | undefined): void {
     const { nowMillis = 0, entrances = [], outage, blockedMillis, overloadedMillis } = saved ?? {};
     const shift = this.#clock.monotonicMillis() - nowMillis;

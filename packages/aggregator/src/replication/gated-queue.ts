@@ -1,8 +1,9 @@
 /**
  * The queued pass-through samples that one lane may send now. A series that has moved here waits
  * until its former owner has sent all older samples. The others go ahead, since that owner may in
- * turn wait for them. A backlog that waits for its oldest requests (see `overtaking.ts`) counts as
- * moved before that wait.
+ * turn wait for them. A backlog is held in the same way until its oldest requests have been
+ * retried; see `overtaking.ts`. Each request says until when it is held, and the _gate_ is the
+ * earliest such time that is still waited for.
  *
  * ```text
  * flushes                  1   2   3   4   5
@@ -21,8 +22,8 @@ export class GatedQueue {
   readonly #gateMillis: () => number;
 
   /**
-   * @param gateMillis - Gives the oldest cut-over whose former owner has not finished, the gate of
-   *   a wait, or Infinity.
+   * @param gateMillis - Gives the oldest cut-over whose former owner has not finished, the end of
+   *   the first hold, or Infinity.
    */
   constructor(lane: Lane, gateMillis: () => number) {
     this.#lane = lane;
@@ -36,11 +37,15 @@ export class GatedQueue {
     if (flush === undefined || (gateMillis === Infinity && ahead.length === 0)) return flush;
     const { endMillis } = flush;
     const requests = flush.requests.filter((request) => {
-      const { movedMillis = 0 } = decodeQueued(request);
-      if (ahead.some((each) => endMillis <= each.endMillis && movedMillis < (each.gateMillis ?? 0)))
+      const { heldUntilMillis = 0 } = decodeQueued(request);
+      if (
+        ahead.some(
+          (each) => endMillis <= each.endMillis && heldUntilMillis < (each.gateMillis ?? 0),
+        )
+      )
         return false;
-      if (movedMillis >= gateMillis) this.withheld ??= { endMillis, gateMillis };
-      return movedMillis < gateMillis;
+      if (heldUntilMillis >= gateMillis) this.withheld ??= { endMillis, gateMillis };
+      return heldUntilMillis < gateMillis;
     });
     return { ...flush, requests };
   }

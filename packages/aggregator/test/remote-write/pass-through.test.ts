@@ -6,12 +6,12 @@ import { rereadBatch, type SeriesBatch } from "@quorate/samples";
 import * as fc from "fast-check";
 import { compressSync } from "snappy";
 import { filterFlush } from "../../src/storage/filter-flush.ts";
+import { type Backoff, backoffs } from "../../src/model/backoff.ts";
 import { defaultDestination } from "../../src/model/destination.ts";
 import { type Flush, passThroughWindow } from "../../src/model/flush.ts";
 import { FlushQueue } from "../../src/storage/flush-queue.ts";
 import { PassThroughWriter } from "../../src/remote-write/pass-through/pass-through-writer.ts";
 import { SeriesOrder } from "../../src/remote-write/pass-through/series-order.ts";
-import { endOfWait } from "../../src/remote-write/pass-through/overtaking.ts";
 import { PassThroughFeed } from "../../src/remote-write/pass-through/pass-through-feed.ts";
 import { decodeQueued, encodeQueued, plainBody } from "../../src/model/queued-request.ts";
 import { flushOf, key, rowsOf } from "./harness.ts";
@@ -43,7 +43,11 @@ async function createSetting(isDisorderExpected = false) {
       await scheduler.advanceAndDrain(250);
     }
   };
-  const sender = { mayBeCopy: false, mayOvertake: true, failedAgoMillis: Infinity };
+  const sender = {
+    mayBeCopy: false,
+    backoff: backoffs.vmagent as Backoff | undefined,
+    retryMillis: 0,
+  };
   const write = (tenant: string, batch: SeriesBatch): void => {
     const nowMillis = clock.wallMillis();
     const afterMillis = queue.lastEndMillis(passThroughWindow);
@@ -319,10 +323,18 @@ test("a request that release 0.5.0 has queued with a wait is sent like any other
   assert.deepEqual(rowsOf(rounds.flatMap((each) => each.requests)), [[key("a"), 1, 0]]);
 });
 
+test("a hold is stored under the name that 0.6.0 reads and writes", () => {
+  const body = encodeRequest({ timeseries: [sample("a", 1)] });
+  const request = { destination: defaultDestination, body };
+  const bytes = encodeQueued({ ...request, heldUntilMillis: 5 });
+  assert.match(Buffer.from(bytes).toString(), /,"movedMillis":5\}/);
+  assert.equal(decodeQueued(bytes).heldUntilMillis, 5);
+});
+
 /** A series that has had a sample every 10 s, until second 30. */
 async function afterSteadySamples(mayOvertake = true) {
   const { rounds, pass, add, sender } = await createSetting();
-  sender.mayOvertake = mayOvertake;
+  sender.backoff = mayOvertake ? backoffs.vmagent : undefined;
   const send = (...all: number[]) =>
     all.forEach((seconds) => add([sample("a", 1.8e12 + 1_000 * seconds)]));
   const end = (seconds: number, bits: string) =>
@@ -338,7 +350,7 @@ async function afterSteadySamples(mayOvertake = true) {
     await pass(10_000);
   }
   sent();
-  sender.mayOvertake = true;
+  sender.backoff = backoffs.vmagent;
   return { send, end, sent, pass };
 }
 
@@ -356,7 +368,6 @@ test("a backlog that has overtaken its oldest requests waits for them", async ()
 
 test("during a wait, a series that has overtaken its own samples waits among healthy ones too", async () => {
   const { rounds, pass, add, sender } = await createSetting();
-  sender.mayOvertake = true;
   const at = (name: string, seconds: number) => sample(name, 1.8e12 + 1_000 * seconds);
   for (const seconds of [0, 10, 20, 30]) {
     add(["a", "b", "c", "d"].map((name) => at(name, seconds)));
@@ -400,42 +411,43 @@ async function afterSteadyTargets(isDisorderExpected = true) {
 test("after an outage, one hole makes a request wait, even one that is on time", async () => {
   const { send, pass } = await afterSteadyTargets();
   await pass(20_000);
-  const { movedMillis } = await send({ a: 50, b: 40, c: 40 });
-  assert.notEqual(movedMillis, undefined);
-  assert.equal((await send({ d: 60 })).movedMillis, movedMillis);
+  const { heldUntilMillis } = await send({ a: 50, b: 40, c: 40 });
+  assert.notEqual(heldUntilMillis, undefined);
+  assert.equal((await send({ d: 60 })).heldUntilMillis, heldUntilMillis);
 });
 
 test("one hole among old and fresh timestamps shows no outage", async () => {
   const { send, pass } = await afterSteadyTargets();
   await pass(10_000);
-  assert.equal((await send({ a: 40, b: 40, c: 50 })).movedMillis, undefined);
+  assert.equal((await send({ a: 40, b: 40, c: 50 })).heldUntilMillis, undefined);
 });
 
-test("after an entrance has fallen silent, only a sure hole waits, and for 70 s at most", async () => {
+test("after an entrance has fallen silent, a hole waits, for 70 s at most", async () => {
   for (const [holed, sinceMillis, endMillis] of [
     [["a"], 0, 70_000],
+    [["d"], 0, 70_000],
     [["a"], 30_000, 70_000],
     [["a"], 70_000, undefined],
   ] as const) {
     const { send, pass, sender } = await afterSteadyTargets();
     await pass(10_000 + sinceMillis);
-    sender.failedAgoMillis = sinceMillis;
+    sender.retryMillis = 70_000 - sinceMillis;
     const seconds = 50 + sinceMillis / 1_000;
-    let movedMillis;
+    let heldUntilMillis;
     for (const name of holed)
-      ({ movedMillis } = await send({ [name]: seconds, [`${name}2`]: seconds }));
-    assert.equal(movedMillis && endOfWait(movedMillis) - (1.8e12 + 50_000), endMillis);
+      ({ heldUntilMillis } = await send({ [name]: seconds, [`${name}2`]: seconds }));
+    assert.equal(heldUntilMillis && heldUntilMillis - (1.8e12 + 50_000), endMillis);
   }
 });
 
 test("a series that has waited in vain for a hanging request waits again after an outage", async () => {
   const { send, pass, sender, isWaiting } = await afterSteadyTargets();
   await pass(10_000);
-  sender.failedAgoMillis = 0;
+  sender.retryMillis = 70_000;
   await send({ a: 50, b: 40 });
   await pass(70_000);
   assert.ok(!isWaiting());
-  sender.failedAgoMillis = Infinity;
+  sender.retryMillis = 0;
   await send({ b: 60 });
   assert.ok(isWaiting());
 });
@@ -449,7 +461,7 @@ test("the waits of one outage end together, unless a retry may take longer", asy
     await pass(outageMillis);
     const first = await send({ a: 50 });
     await pass(isShared ? 1_500 : 4_000);
-    assert.equal((await send({ b: 50 })).movedMillis === first.movedMillis, isShared);
+    assert.equal((await send({ b: 50 })).heldUntilMillis === first.heldUntilMillis, isShared);
   }
 });
 

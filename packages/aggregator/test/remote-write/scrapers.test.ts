@@ -38,7 +38,7 @@ for (const [order, timestamps] of [
         const labels = Object.entries(all).map(([name, value]) => ({ name, value }));
         const request = encodeRequest({ timeseries: [{ labels, samples: [{ timestamp }] }] });
         const flush = writer.write(rereadBatch(request), {
-          ...{ tenant: "", mayBeCopy: false, mayOvertake: false, failedAgoMillis: Infinity },
+          ...{ tenant: "", mayBeCopy: false, backoff: undefined, retryMillis: 0 },
           prometheusUrl: "url" in scraper ? scraper.url : "",
           nowMillis: clock.wallMillis(),
           afterMillis: queue.lastEndMillis(passThroughWindow),

@@ -1,7 +1,7 @@
 /**
- * Notices a request that has overtaken older ones after an outage. vmagent and OpenTelemetry's
+ * Holds a request that has overtaken older ones after an outage. vmagent and OpenTelemetry's
  * collector send with several workers. The first to retry delivers the whole backlog, while the
- * others still back off:
+ * others still back off, or wait for a frozen process to respond:
  *
  * ```text
  * before the outage   0 10 20
@@ -9,211 +9,89 @@
  * other workers               30 40                 up to a minute later
  * ```
  *
- * Such a request waits behind a gate (see `gated-queue.ts`), and so does each later one that shares
- * a series with a waiting one. Series tell senders apart even if all come through one proxy.
- *
- * A request to a silent replica or router may fail at once, or hang for a minute. So the sure
- * holes that show soon afterwards wait until they are filled.
+ * A request with a hole is held for as long as its sender may still retry. So is each later one
+ * that shares a series with it: series tell senders apart even if all come through one proxy.
+ * `gated-queue.ts` lets the other requests go ahead.
  */
 import type { SeriesBatch } from "@quorate/samples";
-import { acceptedMillis, formerOwnerMillis, patienceMillis } from "../../model/times.ts";
-import { hashAt } from "./series-hashes.ts";
+import { type Backoff, longestPauseMillis, pauseOf } from "../../model/backoff.ts";
+import { acceptedMillis, patienceMillis } from "../../model/times.ts";
 import type { Position } from "./series-order.ts";
 
-/**
- * More than the longest default pause between two tries: 45 s for the collector, and 66 s for
- * vmagent. A request that gets no response is repeated within this time too, by vmagent after 62 s.
- */
-const backoffMillis = 70_000;
-
-/** The longest wait may be this much shorter, to end with the one before. */
-const sharedMillis = 3_000;
-
-/**
- * The `movedMillis` of requests that wait until a time. It lies before every cut-over whose gate can
- * still be closed, since that gate must not hold these requests too. In turn, the series that have
- * moved since then share the wait.
- */
-export function gateOfWait(endMillis: number): number {
-  return endMillis - backoffMillis - formerOwnerMillis;
+/** What is known of a sender's retries when its request arrives. */
+export interface Retries {
+  readonly nowMillis: number;
+  /** Absent unless a recent sender goes on with newer requests while older ones await retries. */
+  readonly backoff: Backoff | undefined;
+  /** How much longer requests that have failed at an entrance may be retried; see `Watermarks`. */
+  readonly retryMillis: number;
 }
 
-/** The inverse of {@link gateOfWait}. */
-export function endOfWait(gateMillis: number): number {
-  return gateMillis + backoffMillis + formerOwnerMillis;
-}
+/** A hold may be this much shorter, to end with the one before. */
+const sharedMillis = 4_000;
 
-/** What a leader knows of the senders before its term. */
-export interface FormerTerm {
-  /** When the former leader last ingested samples. */
-  readonly receivedMillis: number;
-  /** The longest usual pause between two requests. */
-  readonly pauseMillis: number;
-}
-
-/** Decides on the waits of one leader. The next leader sends what has waited at once. */
+/** Decides on the holds of one leader. The next leader sends what was held at once. */
 export class Overtaking {
   /**
-   * When the wait of each request ends, by its number in `SeriesOrder`. Series pass that time on to
-   * their next requests for ten minutes, and do not wait again meanwhile.
+   * Until when each request is held, by its number in `SeriesOrder`. Series pass that time on to
+   * their next requests for ten minutes, so that no gate lets those go first.
    */
-  readonly waits: Map<number, number> = new Map();
+  readonly holds: Map<number, number> = new Map();
   readonly #usualMillis: number;
-  /** The former term; undefined once this leader has had a request. */
-  #former: FormerTerm | undefined;
-  /** The time until which holes in most series of a request show that a failover was an outage. */
-  #doubtEndMillis = -Infinity;
-  /** Whether the failover took so long that, until then, one sure hole shows an outage too. */
-  #wasPaused = false;
-  /** The number of samples that may hang at a silent entrance, by the hashes of their series. */
-  readonly #missing = new Map<number, number>();
-  /** When the first of those was missed; undefined once their wait is over. */
-  #missedMillis: number | undefined;
-  /** The time after which all waits end early, if no sample is missing. */
-  #neededMillis = -Infinity;
-  /** The last end of the waits that have ended early. */
-  #spentMillis = -Infinity;
-  /** When an outage last showed. */
+  /** When a late request with a hole last showed an outage of its sender. */
   #outageMillis = -Infinity;
-  /** The ends of the waits that are not over, in ascending order. */
   #ends: readonly number[] = [];
 
   /** @param usualMillis - The longest that samples are held back at other times. */
-  constructor(usualMillis: number, former: FormerTerm | undefined) {
+  constructor(usualMillis: number) {
     this.#usualMillis = usualMillis;
-    this.#former = former;
   }
 
-  /** The gate of the first wait that is not over; Infinity if there is none. */
-  gateMillis(nowMillis: number): number {
-    this.#ends = this.#ends.filter((end) => end > nowMillis && end <= nowMillis + backoffMillis);
-    const isNeeded = this.#missing.size > 0 || nowMillis <= this.#neededMillis;
-    if (this.#ends.length > 0 ? !isNeeded : this.#missedMillis !== undefined) this.#release();
-    return gateOfWait(this.#ends[0] ?? Infinity);
+  /** The ends of the holds that are not over, in ascending order. */
+  ends(nowMillis: number): readonly number[] {
+    // An end can be farther away only if the clock was set back.
+    const isAhead = (end: number) => end > nowMillis && end <= nowMillis + longestPauseMillis;
+    return (this.#ends = this.#ends.filter(isAhead));
   }
 
-  /** The end of a request's wait for older ones; undefined if its series have not waited lately. */
-  waitUntil(request: SeriesBatch, found: Position, arrival: Arrival): number | undefined {
-    const { nowMillis } = arrival;
-    if (this.#former !== undefined) this.#noteFailover(this.#former, nowMillis);
-    this.#former = undefined;
-    for (const [number, endMillis] of this.waits) {
+  /** Until when a request is held; undefined if none of its series has been held lately. */
+  heldUntilMillis(request: SeriesBatch, found: Position, retries: Retries): number | undefined {
+    const { nowMillis } = retries;
+    for (const [number, endMillis] of this.holds) {
       if (Math.abs(nowMillis - endMillis) < patienceMillis) break;
-      this.waits.delete(number);
+      this.holds.delete(number);
     }
-    const hasWaited = Math.abs(nowMillis - found.waitEndMillis) < patienceMillis;
-    // The wait for hanging requests begins first, so that the other one can share its end.
-    const endMillis = Math.max(
-      this.#waitForHanging(request, found, arrival),
-      hasWaited ? found.waitEndMillis : this.#waitForRetries(request, found, arrival),
-    );
-    this.#noteArrived(request, found, arrival);
-    if (endMillis === -Infinity) return undefined;
-    this.waits.set(found.request, endMillis);
+    const wasHeld = Math.abs(nowMillis - found.heldUntilMillis) < patienceMillis;
+    let endMillis = wasHeld ? found.heldUntilMillis : undefined;
+    const isHeld = wasHeld && found.heldUntilMillis > nowMillis;
+    const millis = isHeld ? 0 : this.#retryMillis(request, found, retries);
+    if (millis > 0) endMillis = this.#endAfter(nowMillis, millis);
+    if (endMillis !== undefined) this.holds.set(found.request, endMillis);
     return endMillis;
   }
 
-  /** Judges the pause before a leader's first request, whose backlog may not be late yet. */
-  #noteFailover(former: FormerTerm, nowMillis: number): void {
-    const pauseMillis = nowMillis - former.receivedMillis;
-    // A retry can take as long again as the pause.
-    const isLong = 2 * pauseMillis > this.#usualMillis;
-    // The pause alone proves nothing if the senders are infrequent anyway.
-    this.#wasPaused = isLong && pauseMillis > 1.5 * former.pauseMillis;
-    this.#doubtEndMillis = nowMillis + this.#usualMillis;
+  /** How much longer the samples that a request has skipped may be retried; 0 if none are due. */
+  #retryMillis(request: SeriesBatch, found: Position, retries: Retries): number {
+    const { nowMillis, backoff, retryMillis } = retries;
+    const ageMillis = nowMillis - found.holeMillis;
+    if (backoff === undefined || found.holes === 0 || ageMillis > acceptedMillis) return 0;
+    // No entrance notices an outage on the sender's side, but its backlog is late. A process that
+    // restarts leaves a hole too, but then delivers on time. Targets such as cAdvisor always have a
+    // few old timestamps.
+    const atMillis = 2 * found.holes > request.seriesCount ? request.numbers[0] : newestOf(request);
+    if (nowMillis - (atMillis ?? 0) > this.#usualMillis) this.#outageMillis = nowMillis;
+    // The other holes of that time count too. If only some series were held, a retried request
+    // would be held with those, and come too late for the others.
+    const isOutage = Math.abs(nowMillis - this.#outageMillis) < this.#usualMillis;
+    return Math.max(retryMillis, isOutage ? pauseOf(backoff, ageMillis) : 0);
   }
 
-  /** The end of a wait for the retries after an outage; -Infinity if none is expected. */
-  #waitForRetries(request: SeriesBatch, found: Position, arrival: Arrival): number {
-    const { nowMillis, mayOvertake } = arrival;
-    const holeAgeMillis = nowMillis - found.holeMillis;
-    if (!mayOvertake || found.holes === 0 || holeAgeMillis > acceptedMillis) return -Infinity;
-    if (!this.#followsOutage(request, found, nowMillis) || holeAgeMillis <= 0) return -Infinity;
-    // Pauses grow with the outage.
-    const pauseMillis = 2 * holeAgeMillis;
-    const endMillis = this.#begin(nowMillis, pauseMillis);
-    this.#neededMillis = Math.max(this.#neededMillis, Math.min(endMillis, nowMillis + pauseMillis));
-    return endMillis;
+  /** Holds end together where they can, since each end makes the queue be read again. */
+  #endAfter(nowMillis: number, millis: number): number {
+    const shared = this.ends(nowMillis).find((end) => end > nowMillis + millis - sharedMillis);
+    if (shared === undefined) this.#ends = [...this.#ends, nowMillis + millis];
+    return shared ?? nowMillis + millis;
   }
-
-  /** The latest end of a wait for what may hang at a silent entrance; -Infinity if nothing does. */
-  #waitForHanging({ layout }: SeriesBatch, found: Position, arrival: Arrival): number {
-    const { sureHoles, waitEndMillis } = found;
-    const { nowMillis, mayOvertake, failedAgoMillis } = arrival;
-    if (!mayOvertake || sureHoles.length === 0 || failedAgoMillis >= backoffMillis)
-      return -Infinity;
-    for (const { series, samples } of sureHoles) {
-      const hash = hashAt(layout, series);
-      this.#missing.set(hash, (this.#missing.get(hash) ?? 0) + samples);
-    }
-    this.#missedMillis ??= nowMillis;
-    if (waitEndMillis > nowMillis) return waitEndMillis;
-    return this.#begin(nowMillis, backoffMillis - failedAgoMillis);
-  }
-
-  /** Counts the missing samples that a request has brought. */
-  #noteArrived({ layout }: SeriesBatch, { lateSeries }: Position, arrival: Arrival): void {
-    const { nowMillis, failedAgoMillis } = arrival;
-    if (this.#missing.size === 0) return;
-    // Requests that have left no sure hole hang about as long as the others. But a short wait must
-    // end at once, so that its samples are sorted with newer ones that have not waited.
-    if (nowMillis - (this.#missedMillis ?? nowMillis) > this.#usualMillis)
-      this.#neededMillis = Math.max(this.#neededMillis, nowMillis + this.#usualMillis);
-    for (const series of lateSeries) {
-      const hash = hashAt(layout, series);
-      const left = (this.#missing.get(hash) ?? 0) - 1;
-      if (left > 0) this.#missing.set(hash, left);
-      else this.#missing.delete(hash);
-    }
-    // The entrance is back, or its requests are overdue.
-    if (failedAgoMillis >= backoffMillis) this.#missing.clear();
-  }
-
-  /**
-   * Once an outage has shown, every hole counts. If only some series waited, a retried request
-   * would wait with those, and come too late for the others.
-   */
-  #followsOutage(request: SeriesBatch, found: Position, nowMillis: number): boolean {
-    // Some targets, such as cAdvisor, always have a few old timestamps and uneven steps.
-    const areMostHoled = 2 * found.holes > request.seriesCount;
-    const atMillis = areMostHoled ? request.numbers[0] : newestOf(request);
-    // A process or a sender that restarts leaves a hole too, but then delivers on time.
-    const isLate = nowMillis - (atMillis ?? 0) > this.#usualMillis;
-    const isMissing = areMostHoled || (found.sureHoles.length > 0 && this.#wasPaused);
-    if (isLate || (isMissing && nowMillis < this.#doubtEndMillis)) this.#outageMillis = nowMillis;
-    return Math.abs(nowMillis - this.#outageMillis) < this.#usualMillis;
-  }
-
-  /**
-   * Waits end together where they can. Otherwise a retried request may wait for longer than newer
-   * samples of its series, and each end makes the queue be read again.
-   *
-   * @returns The end of the new wait.
-   */
-  #begin(nowMillis: number, millis: number): number {
-    // The new gate must not hold what an early end has let go, since newer samples go ahead.
-    const pastSpentMillis = this.#spentMillis + 1 - nowMillis;
-    const endMillis = nowMillis + Math.min(backoffMillis, Math.max(millis, pastSpentMillis));
-    const leastMillis = Math.min(backoffMillis - sharedMillis, millis - this.#usualMillis);
-    const shared = this.#ends.find((each) => each > nowMillis + Math.max(0, leastMillis));
-    if (shared === undefined) this.#ends = [...this.#ends, endMillis];
-    return shared ?? endMillis;
-  }
-
-  /** Ends all waits, and lets their series wait again. */
-  #release(): void {
-    this.#spentMillis = Math.max(this.#spentMillis, ...this.#ends);
-    this.#ends = [];
-    this.#missedMillis = undefined;
-    this.#missing.clear();
-    this.waits.clear();
-  }
-}
-
-interface Arrival {
-  readonly nowMillis: number;
-  readonly mayOvertake: boolean;
-  readonly failedAgoMillis: number;
 }
 
 /** The newest timestamp in a batch; 0 if it has no samples. */

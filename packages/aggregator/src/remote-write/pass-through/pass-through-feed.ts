@@ -17,6 +17,7 @@
  *   receiver.
  */
 import type { Clock } from "@quorate/platform";
+import { longestPauseMillis } from "../../model/backoff.ts";
 import { type Flush, passThroughWindow } from "../../model/flush.ts";
 import type { FlushQueue } from "../../storage/flush-queue.ts";
 import {
@@ -31,7 +32,6 @@ import {
 import { patienceMillis } from "../../model/times.ts";
 import { ReorderBuffer } from "./reorder-buffer.ts";
 import { lateHashesOf, splitByHashes } from "./series-hashes.ts";
-import { endOfWait } from "./overtaking.ts";
 import { requestSeriesMax } from "../../model/write-request.ts";
 
 /**
@@ -132,7 +132,7 @@ export class PassThroughFeed {
    * The `endMillis` of the last flush with an out-of-order request, and when that flush was read.
    */
   #late = { endMillis: -Infinity, readMillis: -Infinity };
-  /** The latest time until which a request that was read has waited for older ones. */
+  /** The latest time until which a request that was read may have been held for older ones. */
   #waitEndMillis = 0;
 
   /**
@@ -251,8 +251,8 @@ export class PassThroughFeed {
     this.#waitingBytes += sizeBytes;
     this.#readEndMillis = endMillis;
     if (requests.some(({ isLate }) => isLate)) this.#late = { endMillis, readMillis };
-    for (const { movedMillis = -Infinity } of requests)
-      this.#waitEndMillis = Math.max(this.#waitEndMillis, endOfWait(movedMillis));
+    if (requests.some(({ heldUntilMillis = 0 }) => heldUntilMillis > 0))
+      this.#waitEndMillis = endMillis + longestPauseMillis;
   }
 
   #takeDue(samplesMax: number): readonly Waiting[] {

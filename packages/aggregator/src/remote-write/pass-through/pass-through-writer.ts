@@ -9,29 +9,22 @@ import { defaultDestination } from "../../model/destination.ts";
 import { type Flush, passThroughWindow } from "../../model/flush.ts";
 import { spreadOfLabels } from "../../model/ownership.ts";
 import { compressedBody, encodeQueued, type Envelope } from "../../model/queued-request.ts";
+import { formerOwnerMillis } from "../../model/times.ts";
 import { type Extras, findExtras } from "../../model/write-request.ts";
-import { type FormerTerm, gateOfWait, newestOf, Overtaking } from "./overtaking.ts";
+import { newestOf, Overtaking, type Retries } from "./overtaking.ts";
 import { scraperOfBatch } from "./scraper.ts";
 import { hashAt, rememberHashes } from "./series-hashes.ts";
 import { type SeriesOrder, verdicts } from "./series-order.ts";
 
 /** The circumstances in which pass-through samples arrived. */
-export interface PassThroughArrival {
+export interface PassThroughArrival extends Retries {
   /** The tenant; empty for none. */
   readonly tenant: string;
   readonly prometheusUrl?: Envelope["prometheusUrl"];
-  readonly nowMillis: number;
   /** The flush must end after this time, even if the clock is not there yet. */
   readonly afterMillis: number;
   /** Whether the sender is known to write to another replica too. */
   readonly mayBeCopy: boolean;
-  /**
-   * Whether a recent sender of the entrance goes on with newer requests while older ones await
-   * retries.
-   */
-  readonly mayOvertake: boolean;
-  /** How long ago requests may last have gone to a silent entrance; Infinity if none has. */
-  readonly failedAgoMillis: number;
   /** Gives a sample's `Ownership.movedMillis`; absent unless series have moved here lately. */
   readonly movedMillis?: ((spread: number, atMillis: number) => number) | undefined;
 }
@@ -51,16 +44,16 @@ export class PassThroughWriter {
    * @param heldMillis - The longest that samples are held back for older ones, except after an
    *   outage.
    */
-  constructor(order: SeriesOrder, heldMillis: number, former?: FormerTerm) {
+  constructor(order: SeriesOrder, heldMillis: number) {
     this.#order = order;
-    this.#overtaking = new Overtaking(heldMillis, former);
+    this.#overtaking = new Overtaking(heldMillis);
     this.#heldMillis = heldMillis;
     order.endRound();
   }
 
-  /** Requests whose `movedMillis` is this or later wait for older ones; Infinity if none do. */
+  /** The end of the first hold for overtaken requests that is not over, or Infinity. */
   gateMillis(nowMillis: number): number {
-    return this.#overtaking.gateMillis(nowMillis);
+    return this.#overtaking.ends(nowMillis)[0] ?? Infinity;
   }
 
   /**
@@ -104,28 +97,28 @@ export class PassThroughWriter {
       const part = moved.isHashed
         ? moved
         : { ...moved, layout: hashedLayoutOf(moved), isHashed: true };
-      const sharesWait = (cutoverMillis ?? 0) >= this.gateMillis(nowMillis);
-      const { waits } = this.#overtaking;
-      const found = this.#order.add(tenant, part, nowMillis, this.#heldMillis, waits, sharesWait);
+      // Series that have just moved here have no past that would show their holes.
+      const isNewHere = nowMillis - (cutoverMillis ?? 0) < formerOwnerMillis;
+      const sharedMillis = isNewHere ? this.#overtaking.ends(nowMillis).at(-1) : undefined;
+      const { holds } = this.#overtaking;
+      const found = this.#order.add(tenant, part, nowMillis, this.#heldMillis, holds, sharedMillis);
       // The number of a round is derived from the time, so that it differs from those of earlier
       // leaders.
       if (found.beginsRound) this.#round = Math.max(this.#round + 1, Math.ceil(endMillis * 1_000));
       const { isLate, verdicts: all } = found;
-      const waitEndMillis = this.#overtaking.waitUntil(part, found, arrival);
-      const movedMillis =
-        waitEndMillis === undefined
-          ? cutoverMillis
-          : Math.max(gateOfWait(waitEndMillis), cutoverMillis ?? 0);
+      const retriedMillis = this.#overtaking.heldUntilMillis(part, found, arrival);
+      const heldUntilMillis =
+        retriedMillis === undefined ? cutoverMillis : Math.max(retriedMillis, cutoverMillis ?? 0);
       add(
         all === undefined ? part : select(part, all, verdicts.send, true, this.#scratch),
-        { isLate, movedMillis },
+        { isLate, heldUntilMillis },
         found.lateSeries.map((series) => hashAt(part.layout, series)),
       );
       if (all?.includes(verdicts.old) === true)
         add(select(part, all, verdicts.old, false, this.#scratch), {
           isOld: true,
           mayBeCopy,
-          movedMillis,
+          heldUntilMillis,
         });
     }
     if (requests.length === 0) return undefined;

@@ -42,8 +42,8 @@ export const verdicts = {
 export interface Position {
   /** The request's sequence number. */
   readonly request: number;
-  /** The latest end of a wait among the last requests of its series; see `overtaking.ts`. */
-  waitEndMillis: number;
+  /** Until when its series are held already; see `overtaking.ts`. */
+  heldUntilMillis: number;
   /**
    * Whether the request may share a series with the current round, and so must wait until that is
    * sent.
@@ -58,22 +58,8 @@ export interface Position {
    */
   holes: number;
   holeMillis: number;
-  /**
-   * The holes after runs that are too regular for uneven timestamps. Of neighbors with the same
-   * timestamps, such as the series of one scrape, only the first is listed.
-   */
-  readonly sureHoles: SureHole[];
   /** One of {@link verdicts} for each sample; undefined if all are to be sent. */
   verdicts: Uint8Array | undefined;
-}
-
-/** Samples that are surely missing from one series. */
-export interface SureHole {
-  /** The index of the series in its request. */
-  readonly series: number;
-  /** The timestamp before the hole. */
-  readonly afterMillis: number;
-  readonly samples: number;
 }
 
 /** The table has room for at least so many series, in 128 MiB, and for 1.5 times `--max-series`. */
@@ -112,16 +98,16 @@ export class SeriesOrder {
    * Records the samples of a request, and returns how it relates to earlier requests.
    *
    * @param heldMillis - The longest that samples are held back for older ones.
-   * @param waits - When the waits of earlier requests end, by their sequence numbers.
-   * @param sharesWait - Whether a wait holds these series anyway, since they have just moved here.
+   * @param holds - Until when earlier requests are held, by their sequence numbers.
+   * @param heldUntilMillis - Until when this request is held anyway.
    */
   add(
     tenant: string,
     request: SeriesBatch,
     nowMillis: number,
     heldMillis: number,
-    waits?: ReadonlyMap<number, number>,
-    sharesWait: boolean = false,
+    holds?: ReadonlyMap<number, number>,
+    heldUntilMillis: number = -Infinity,
   ): Position {
     if (this.#request === 0x7fff_ffff) this.#startAgain();
     this.#request += 1;
@@ -129,13 +115,12 @@ export class SeriesOrder {
     const layout = hashedLayoutOf(request);
     const found: Position = {
       request: this.#request,
-      waitEndMillis: -Infinity,
+      heldUntilMillis,
       beginsRound: false,
       isLate: false,
       lateSeries: [],
       holes: 0,
       holeMillis: Infinity,
-      sureHoles: [],
       verdicts: undefined,
     };
     const entriesMax = Math.max(leastEntriesMax, Math.floor(1.5 * this.#limits.maxSeries));
@@ -143,7 +128,7 @@ export class SeriesOrder {
       const count = Math.min(request.seriesCount - first, scanSeriesMax);
       this.#hash(layout, first, count, seed);
       if (this.#table.reserve(count, secondOf(nowMillis), entriesMax)) this.endRound();
-      this.#note(request, first, count, { nowMillis, heldMillis, waits, sharesWait }, found);
+      this.#note(request, first, count, { nowMillis, heldMillis, holds }, found);
     }
     found.beginsRound ||= this.#forgottenUntil >= this.#roundBegin;
     if (found.beginsRound) this.#roundBegin = this.#request;
@@ -214,7 +199,7 @@ export class SeriesOrder {
     const request = this.#request;
     const bits = new Int32Array(numbers.buffer, numbers.byteOffset, 4 * sampleCount);
     const second = secondOf(time.nowMillis);
-    const waits = time.waits?.size === 0 ? undefined : time.waits;
+    const holds = time.holds?.size === 0 ? undefined : time.holds;
     let sample = first === 0 ? 0 : (layout[(first - 1) * stride + samplesEnd] ?? 0);
     for (let i = 0, at = -entryWords; i < count; i += 1) {
       const low = hashes[2 * i] ?? 0;
@@ -224,8 +209,8 @@ export class SeriesOrder {
       if (!isNext) at = table.obtain(low, high);
       const end = layout[(first + i) * stride + samplesEnd] ?? 0;
       const seenIn = words[at + word.request] ?? 0;
-      if (waits !== undefined)
-        found.waitEndMillis = Math.max(found.waitEndMillis, waits.get(seenIn) ?? -Infinity);
+      if (holds !== undefined)
+        found.heldUntilMillis = Math.max(found.heldUntilMillis, holds.get(seenIn) ?? -Infinity);
       let isSent = sample === end;
       for (; sample < end; sample += 1) {
         const atMillis = numbers[2 * sample] ?? 0;
@@ -233,7 +218,7 @@ export class SeriesOrder {
         const checksum = (value ^ (value >>> 16)) & 0xffff;
         const millis = atMillis - (times[(at + word.newest) >> 1] ?? 0);
         if (millis > 0) {
-          this.#extendRun(at, first + i, millis, checksum, time, found);
+          this.#extendRun(at, millis, checksum, time, found);
           times[(at + word.newest) >> 1] = atMillis;
           words[at + word.second] = second;
           isSent = true;
@@ -252,14 +237,7 @@ export class SeriesOrder {
   }
 
   /** Adds a step of `millis` to a series' run, or begins another run with it. */
-  #extendRun(
-    at: number,
-    series: number,
-    millis: number,
-    checksum: number,
-    time: Time,
-    found: Position,
-  ): void {
+  #extendRun(at: number, millis: number, checksum: number, time: Time, found: Position): void {
     const { words, times } = this.#table.entries;
     const signed = words[at + word.span] ?? 0;
     const span = Math.abs(signed);
@@ -277,12 +255,6 @@ export class SeriesOrder {
       const afterMillis = times[(at + word.newest) >> 1] ?? 0;
       found.holes += 1;
       found.holeMillis = Math.min(found.holeMillis, afterMillis);
-      // Uneven timestamps fit a run by chance, but neither exactly nor for long.
-      const isSure = steps >= (signed < 0 ? 4 * sureSteps : sureSteps);
-      if (isSure && found.sureHoles.at(-1)?.afterMillis !== afterMillis) {
-        const samples = Math.round((millis * steps) / span) - 1;
-        found.sureHoles.push({ series, afterMillis, samples });
-      }
     }
     const next = fits ? span + millis : millis;
     const isKept = next < 2 ** 31;
@@ -307,8 +279,8 @@ export class SeriesOrder {
     at: number,
     millis: number,
     checksum: number,
-    { nowMillis, heldMillis, sharesWait }: Time,
-    { waitEndMillis }: Position,
+    { nowMillis, heldMillis }: Time,
+    { heldUntilMillis }: Position,
   ): number {
     const { words, times } = this.#table.entries;
     const both = words[at + word.steps] ?? 0;
@@ -322,7 +294,7 @@ export class SeriesOrder {
     const isOnRun = span < 0 && steps < sureSteps ? back === steps : back >= 1 && back <= steps;
     if (isOnRun && Math.abs(millis - back * stepMillis) <= toleranceMillis)
       return verdicts.repeated;
-    if (sharesWait || nowMillis < waitEndMillis) return verdicts.send;
+    if (nowMillis < heldUntilMillis) return verdicts.send;
     const waitedMillis = 1_000 * (((secondOf(nowMillis) - (words[at + word.second] ?? 0)) | 0) - 1);
     // While a sender catches up, samples that lie far apart arrive together.
     const ageMillis = nowMillis - (times[(at + word.newest) >> 1] ?? 0);
@@ -345,8 +317,7 @@ const randomSeed = randomInt(2 ** 32) | 0;
 interface Time {
   readonly nowMillis: number;
   readonly heldMillis: number;
-  readonly waits: ReadonlyMap<number, number> | undefined;
-  readonly sharesWait: boolean;
+  readonly holds: ReadonlyMap<number, number> | undefined;
 }
 
 /**
