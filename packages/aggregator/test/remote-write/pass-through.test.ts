@@ -367,7 +367,7 @@ test("a backlog that has overtaken its oldest requests waits for them", async ()
 });
 
 test("during a wait, a series that has overtaken its own samples waits among healthy ones too", async () => {
-  const { rounds, pass, add, sender } = await createSetting();
+  const { rounds, pass, add } = await createSetting();
   const at = (name: string, seconds: number) => sample(name, 1.8e12 + 1_000 * seconds);
   for (const seconds of [0, 10, 20, 30]) {
     add(["a", "b", "c", "d"].map((name) => at(name, seconds)));

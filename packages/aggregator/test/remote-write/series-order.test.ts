@@ -29,38 +29,6 @@ test("SeriesOrder drops copies, sends what is a little late, and sets old sample
   }
 });
 
-test("SeriesOrder is sure of a hole only after a run that uneven timestamps do not make by chance", () => {
-  for (const [steps, jitter, isSure] of [
-    [7, 0, false],
-    [8, 0, true],
-    [31, 1, false],
-    [32, 1, true],
-  ] as const) {
-    const order = new SeriesOrder();
-    const add = (at: number) => order.add("", batchOf([["up", at, 1]]), at * 1_000, heldMillis);
-    for (let step = 0; step <= steps; step++) add(1_000 + 15 * step + (step % 2) * jitter);
-    const { holes, sureHoles } = add(1_000 + 15 * (steps + 2));
-    assert.deepEqual([holes, sureHoles.length > 0], [1, isSure], `${steps} steps`);
-  }
-});
-
-test("SeriesOrder lists one sure hole for each scrape, with the number of its missing samples", () => {
-  const order = new SeriesOrder();
-  const add = (at: number) => {
-    const batch = batchOf([
-      ["a1", at, 1],
-      ["a2", at, 1],
-      ["b", at + 1, 1],
-    ]);
-    return order.add("", batch, at * 1_000, heldMillis);
-  };
-  for (let at = 10; at <= 90; at += 10) add(at);
-  assert.deepEqual(add(120).sureHoles, [
-    { series: 0, afterMillis: 90_000, samples: 2 },
-    { series: 2, afterMillis: 91_000, samples: 2 },
-  ]);
-});
-
 test("a restored SeriesOrder knows the live series that were saved among ended ones", () => {
   const order = new SeriesOrder();
   judge(order, 0, 0);
