@@ -36,3 +36,4 @@ export {
 } from "./plan.ts";
 export { dropsSamples, planFor, type PlanOptions } from "./planner.ts";
 export { predict, type Prediction, type PredictOptions } from "./predict.ts";
+export type { PredictedResult } from "./predict.ts";
