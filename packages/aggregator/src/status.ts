@@ -95,7 +95,6 @@ export class Status {
         bytes: queue?.sizeBytes,
         ageSeconds: (queue?.ageMillis ?? 0) / 1_000,
       },
-      leftOut: [],
       budgets: state?.budgets.status(this.#sources.labelOf),
       budgetTotal: state?.budgets.total,
       receivers: this.receivers(),

@@ -255,9 +255,6 @@ export const watchCancelReasons = {
   "duplicate-watch-id": "mvcc: duplicate watch ID provided on the WatchStream",
 } as const;
 
-/** A key of {@link watchCancelReasons}. */
-export type WatchCancelReason = keyof typeof watchCancelReasons;
-
 const httpStatuses: Readonly<Record<WireStatusCode, number>> = {
   0: 200,
   1: 499,

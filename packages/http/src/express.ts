@@ -5,7 +5,7 @@ import { admitRequest } from "./guard.ts";
 import { HttpError } from "./http-error.ts";
 import { malformedPathError } from "./paths.ts";
 import { fail, type Method, originFormOf, type RouteTable, routesOf, targetOf } from "./route.ts";
-import type { Router, RouterOptions } from "./router.ts";
+import type { Router, RouterOptions } from "./router-types.ts";
 
 /**
  * Serves tables of routes behind the guard, with express. It responds as `createRouter` does, but
@@ -41,8 +41,16 @@ export function createApp(
     request.url = originFormOf(request.url).replaceAll("#", "%23");
     app(request, response, () => refuseAs(tables[0] ?? {})(request, response));
   };
-  // A router of express needs nothing that an application adds to Node's request and response.
-  return Object.assign(listener as RequestListener, { routes: routesOf(tables) });
+  return Object.assign(toListener(listener), { routes: routesOf(tables) });
+}
+
+/** A router of express needs nothing that an application adds to Node's request and response. */
+function toListener(listener: (request: Request, response: Response) => void): RequestListener {
+  return listener as RequestListener;
+}
+
+function toLowerCase(method: Method): Lowercase<Method> {
+  return method.toLowerCase() as Lowercase<Method>;
 }
 
 /** Adds the routes of a table, and the refusal of other methods at their paths. */
@@ -55,7 +63,7 @@ function addRoutes(app: ExpressRouter, table: RouteTable): void {
     const handle: RequestHandler<Record<string, string>> = (request, response) =>
       serve({ request, response, ...targetOf(request), parameters: request.params });
     if (methods === "any") app.all(path, handle);
-    else for (const method of methods) app[method.toLowerCase() as Lowercase<Method>](path, handle);
+    else for (const method of methods) app[toLowerCase(method)](path, handle);
   }
   // Several paths may fit one request, such as `/init` and `/:id`. Each adds its methods.
   for (const { methods, path } of routes)

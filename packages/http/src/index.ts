@@ -38,6 +38,7 @@ export {
   type Target,
   targetOf,
 } from "./route.ts";
-export { createRouter, type Router } from "./router.ts";
+export { createRouter } from "./router.ts";
+export type { Router } from "./router-types.ts";
 export { siteRoutes } from "./site.ts";
 export { storeUser } from "./store-user.ts";

@@ -12,7 +12,7 @@ import {
   TlsAcceptor,
 } from "@quorate/platform";
 import { BoundedConnections, type ConnectionLimits } from "./connection-limits.ts";
-import type { Router } from "./router.ts";
+import type { Router } from "./router-types.ts";
 import { addShortcut } from "./shortcut.ts";
 
 // An import of this module would load all of `fetch` too, in Node 22 and later.

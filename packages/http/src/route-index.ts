@@ -71,7 +71,7 @@ function fits(pattern: string, path: string): boolean {
 }
 
 function allows({ methods }: Route, method: string): boolean {
-  return methods === "any" || (methods as readonly string[]).includes(method);
+  return methods === "any" || methods.some((each) => each === method);
 }
 
 function namesHead({ methods }: Route): boolean {

@@ -1,5 +1,4 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
-import type { Logger } from "@quorate/platform";
 import {
   admitRequest,
   type GuardOptions,
@@ -10,33 +9,8 @@ import {
 import { HttpError } from "./http-error.ts";
 import { fail, type Route, type RouteTable, routesOf, targetOf } from "./route.ts";
 import { RouteIndex } from "./route-index.ts";
+import type { Router, RouterOptions } from "./router-types.ts";
 import type { Shortcut } from "./shortcut.ts";
-
-/** Options of {@link createRouter}. */
-export interface RouterOptions {
-  readonly guard: GuardOptions;
-  /** Gets unexpected errors. */
-  readonly logger?: Logger | undefined;
-  /** The message for a path that no route has. @default "404 page not found" */
-  readonly notFound?: string;
-  /**
-   * Further tables, each with a root, for `createApp`. The first request below one of these roots
-   * loads express.
-   * @default none
-   */
-  readonly onDemand?: readonly RouteTable[];
-}
-
-/** A listener for `node:http`. That of `createRouter` calls `next` for paths that no route has. */
-export interface Router {
-  (request: IncomingMessage, response: ServerResponse, next?: () => void): void;
-  /** All routes, with their whole paths. */
-  readonly routes: readonly Route[];
-  /**
-   * The shortcuts of the routes, behind the guard, for `HttpListener`; undefined if none has one.
-   */
-  readonly shortcut?: Shortcut | undefined;
-}
 
 type RequestHandler = (...given: Parameters<Router>) => void;
 

@@ -36,4 +36,7 @@ export {
 } from "./plan.ts";
 export { dropsSamples, planFor, type PlanOptions } from "./planner.ts";
 export { predict, type Prediction, type PredictOptions } from "./predict.ts";
+
+// Only quorate-client passes these on.
+/** @public */
 export type { PredictedResult } from "./predict.ts";

@@ -29,15 +29,7 @@ export {
   parseSize,
 } from "./grammar.ts";
 export { columns, flagsHelp, helpText } from "./help.ts";
-export {
-  defineService,
-  type ParsedCommand,
-  type Runnable,
-  runParsed,
-  runService,
-  type Service,
-  type ServiceCommandLine,
-} from "./service.ts";
+export { defineService, runService, type Service, type ServiceCommandLine } from "./service.ts";
 export {
   address,
   byFlag,

@@ -32,7 +32,7 @@ export {
 export { Deputy } from "./deputy.ts";
 export { CatalogError, isDenied } from "./errors.ts";
 export { foreignFormats, type ForeignSource } from "./foreign-rows.ts";
-export { registerResolver, type ResolverOptions } from "./grpc-js/resolver.ts";
+export { registerResolver } from "./grpc-js/resolver.ts";
 export { followHistory } from "./history/follow-history.ts";
 export { HistoryRecorder } from "./history/history-recorder.ts";
 export { defaultHistoryRoot } from "./history/history-rows.ts";
@@ -46,7 +46,7 @@ export {
   catalogRowLabel,
   isDiscoveryRow,
 } from "./past-rows.ts";
-export { NoInstanceError, Picker, type PickerOptions } from "./picker.ts";
+export { NoInstanceError, Picker } from "./picker.ts";
 export { AllowedTargets } from "./probes/allowed-targets.ts";
 export { firstAddress } from "./probes/first-address.ts";
 export type { ProbeResult } from "./probes/probe-result.ts";
@@ -77,3 +77,9 @@ export {
   weightOf,
   zoneOf,
 } from "./views.ts";
+
+// Only quorate-client passes these on.
+/** @public */
+export type { ResolverOptions } from "./grpc-js/resolver.ts";
+/** @public */
+export type { PickerOptions } from "./picker.ts";

@@ -52,10 +52,7 @@ export function commandName(
   if (environment["npm_lifecycle_event"] === "start") return "npm start --";
   if (environment["npm_lifecycle_event"] === "npx") return "npx quorate";
   // A host with the archive or the Debian package may have no other Node.
-  const launcher = program.replace(
-    /\/lib\/quorate\/dist\/bin\/quorate\.js$/,
-    "/bin/quorate",
-  );
+  const launcher = program.replace(/\/lib\/quorate\/dist\/bin\/quorate\.js$/, "/bin/quorate");
   if (launcher !== program) return quote(launcher);
   const path = relative("", program);
   const shown = path.startsWith("..") ? program : path;

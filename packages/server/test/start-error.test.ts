@@ -93,10 +93,7 @@ test("a suggested command begins as it was typed", () => {
   assert.equal(commandName({ npm_lifecycle_event: "start" }, "/x/main.js"), "npm start --");
   assert.equal(commandName({ npm_lifecycle_event: "npx" }, "/x/quorate"), "npx quorate");
   assert.equal(commandName({}, "/usr/bin/quorate"), "/usr/bin/quorate");
-  assert.equal(
-    commandName({}, "/usr/lib/quorate/dist/bin/quorate.js"),
-    "/usr/bin/quorate",
-  );
+  assert.equal(commandName({}, "/usr/lib/quorate/dist/bin/quorate.js"), "/usr/bin/quorate");
   assert.equal(commandName({}, join(process.cwd(), "dist/main.js")), "node dist/main.js");
 });
 

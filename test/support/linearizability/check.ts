@@ -11,8 +11,6 @@ export interface CheckOptions {
    * @default 1000000
    */
   readonly maxSteps?: number;
-  /** @deprecated Use `maxSteps`. */
-  readonly stepsMax?: number;
   /**
    * Called every 1,024 steps; return true to give up, for example after some time. @default never
    */
@@ -76,7 +74,6 @@ export interface Counterexample<State, Input, Output> {
  * ]);
  * console.log(verdict); // illegal: the read is stale
  * ```
- * @deprecated The package is no longer developed.
  */
 export function checkLinearizability<State extends NonNullable<unknown>, Input, Output>(
   model: Model<State, Input, Output>,
@@ -86,7 +83,7 @@ export function checkLinearizability<State extends NonNullable<unknown>, Input, 
   checkTimes(history);
   const budget: Budget = {
     steps: 0,
-    maxSteps: options.maxSteps ?? options.stepsMax ?? 1_000_000,
+    maxSteps: options.maxSteps ?? 1_000_000,
     shouldStop: options.shouldStop ?? (() => false),
   };
   const orders: (readonly Operation<Input, Output>[])[] = [];

@@ -4,20 +4,12 @@ import { type RpcServerFactory, type Run, startHarness } from "./harness.ts";
 import { describeStreamingCalls } from "./stream-compliance.ts";
 import { describeUnaryCalls } from "./unary-compliance.ts";
 
-/** @deprecated All servers now pass the whole suite. */
-export type KnownGaps = Readonly<Record<string, string>>;
-
 /**
  * Registers the tests that every implementation of `RpcServer` must pass, with `node:test`.
  *
  * @param name - Name of the implementation, for the report.
- * @param _knownGaps - Deprecated and without effect.
  */
-export function describeRpcServer(
-  name: string,
-  factory: RpcServerFactory,
-  _knownGaps?: KnownGaps,
-): void {
+export function describeRpcServer(name: string, factory: RpcServerFactory): void {
   const run: Run = async (methods, body, options) => {
     const harness = await startHarness(factory, methods, options);
     try {

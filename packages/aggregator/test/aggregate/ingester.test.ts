@@ -261,7 +261,9 @@ test("the new owner of a shard marks a series stale that only the former owner h
   assert.deepEqual(it.close(180), { "by_route{route=/a} @120": "stale" });
 });
 
-test("rules are not matched again for a new pod, after a restart, or when an unrelated rule changes", ({ mock }) => {
+test("rules are not matched again for a new pod, after a restart, or when an unrelated rule changes", ({
+  mock,
+}) => {
   const it = new Harness(rollup().replace("route:*", "route:* pod:web-*"));
   const match = mock.method(CompiledRules.prototype, "matchOnce");
   it.add([

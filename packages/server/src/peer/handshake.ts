@@ -17,7 +17,7 @@ export const peerProtocolVersion = 4;
 /** How the dialling side identifies itself. */
 export interface Hello {
   readonly protocol: number;
-  /** Such as `0.7.0`; see `release-check.ts`. */
+  /** The release of the dialling side, such as `0.7.0`; see `release-check.ts`. */
   readonly release?: string | undefined;
   readonly clusterId: bigint;
   readonly from: MemberId;
