@@ -10,11 +10,11 @@ const compiler = `${modules}/typescript/bin/tsc`;
 const compileCache = { NODE_COMPILE_CACHE: `${root}.cache/compiled` };
 
 const scenarios: Record<string, string> = {
-  "bad-day": "test/bad-day/main.ts",
-  "ordinary-days": "test/bad-day/ordinary/main.ts",
-  "metric-days": "test/agreement/main.ts",
-  soak: "test/soak/main.ts",
-  kubelet: "test/kubelet/main.ts",
+  "bad-day": "test/scenarios/bad-day/main.ts",
+  "ordinary-days": "test/scenarios/ordinary-days/main.ts",
+  "metric-days": "test/scenarios/metric-days/main.ts",
+  soak: "test/scenarios/soak/main.ts",
+  kubelet: "test/scenarios/kubelet/main.ts",
 };
 
 /** The parts of `npm run check`, with the arguments for Node of each step. */

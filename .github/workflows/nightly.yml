@@ -54,8 +54,8 @@ jobs:
       - uses: actions/setup-go@v7
         if: contains(matrix.command, 'bad-day') || contains(matrix.command, 'ordinary-days') || contains(matrix.command, '--vet')
         with:
-          go-version-file: test/bad-day/go/go.mod
-          cache-dependency-path: test/bad-day/go/go.sum
+          go-version-file: test/scenarios/bad-day/go/go.mod
+          cache-dependency-path: test/scenarios/bad-day/go/go.sum
       - run: sudo apt-get update && sudo apt-get install --yes strace iproute2 prometheus faketime victoria-metrics
       - name: Build vmagent, which judges the import of its rules
         if: matrix.command == 'npm test -- nightly'

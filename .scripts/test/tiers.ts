@@ -21,7 +21,7 @@ const rows: readonly (readonly [RegExp, string])[] = [
   [/^test\/smoke\//, "smoke"],
   [/^test\/nightly\//, "nightly"],
   [/^test\/release\//, "release"],
-  [/^test\/kubelet\//, "kubelet"],
+  [/^test\/scenarios\/kubelet\//, "kubelet"],
   [/^test\/work\//, "work"],
   [/\/interop\//, "interop"],
   [/\/integration\//, "integration"],

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { assertAsBefore, isUnknown, takeCensus } from "../soak/census.ts";
-import { lives, rareLives, ways } from "../soak/churn.ts";
-import { owners, rules } from "../soak/owners.ts";
-import { Platform } from "../soak/platform.ts";
+import { assertAsBefore, isUnknown, takeCensus } from "../scenarios/soak/census.ts";
+import { lives, rareLives, ways } from "../scenarios/soak/churn.ts";
+import { owners, rules } from "../scenarios/soak/owners.ts";
+import { Platform } from "../scenarios/soak/platform.ts";
 
 test("on a cluster from init, whatever is deleted, expires or loses its owner leaves nothing", async () => {
   await using platform = new Platform();

@@ -18,7 +18,7 @@ import {
   Sender,
   timeOf,
   windowMillis,
-} from "../compatibility/scrapes.ts";
+} from "../integration/compatibility/scrapes.ts";
 import { ChildProgram } from "../support/child-program.ts";
 import { ClusterProcesses } from "../support/cluster-processes.ts";
 import { until } from "../support/deadline.ts";

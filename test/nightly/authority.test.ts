@@ -11,7 +11,7 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 import { type Client, connectToStore } from "@quorate/client";
-import { Hosts, waitMillis } from "../documents/interop/hosts.ts";
+import { Hosts, waitMillis } from "../interop/documents/hosts.ts";
 import { until } from "../support/deadline.ts";
 import { freePorts } from "../support/free-port.ts";
 

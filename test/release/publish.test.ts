@@ -12,7 +12,7 @@ import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { hashSync } from "@node-rs/bcrypt";
 import { parse } from "yaml";
-import { root } from "../documents/documents.ts";
+import { root } from "../support/documents.ts";
 import { binaries } from "../support/api-server.ts";
 import { issue, save } from "../support/certificates.ts";
 import { ChildProgram, type ProgramEnd } from "../support/child-program.ts";

@@ -12,7 +12,7 @@ import { connect } from "@quorate/client";
 import { supportLack } from "../../.scripts/release/tree.ts";
 import { until } from "../support/deadline.ts";
 import { freePorts } from "../support/free-port.ts";
-import { root } from "../documents/documents.ts";
+import { root } from "../support/documents.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "quorate-start-"));
 after(() => {

@@ -13,7 +13,7 @@ import {
   rules,
   Sender,
   windowMillis,
-} from "../compatibility/scrapes.ts";
+} from "../integration/compatibility/scrapes.ts";
 import { startAgent } from "../support/agent-program.ts";
 import { checkLoad } from "../support/check-load.ts";
 import { ChildProgram } from "../support/child-program.ts";

@@ -4,7 +4,7 @@
  */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { testBlocks } from "../documents/blocks.ts";
-import { root } from "../documents/documents.ts";
+import { testBlocks } from "../support/blocks.ts";
+import { root } from "../support/documents.ts";
 
 testBlocks("README.md", readFileSync(join(root, "README.md"), "utf8"), false);

@@ -1,5 +1,5 @@
 /**
- * What the port of `--metrics-address` shows. `test/access` tries it with users and credentials.
+ * What the port of `--metrics-address` shows. `test/integration/access` tries it with users and credentials.
  */
 import assert from "node:assert/strict";
 import { createServer } from "node:net";

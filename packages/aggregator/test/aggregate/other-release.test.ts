@@ -1,4 +1,4 @@
-/** `test/compatibility` has real journals; these are the cases that they lack. */
+/** `test/integration/compatibility` has real journals; these are the cases that they lack. */
 import assert from "node:assert/strict";
 import { suite, test } from "node:test";
 import { parseMetric } from "@quorate/rules";

@@ -7,7 +7,7 @@
  */
 import { test } from "node:test";
 import { SeededRandom } from "../../../../test/support/sim/index.ts";
-import { write } from "../../../../test/compatibility/scrapes.ts";
+import { write } from "../../../../test/integration/compatibility/scrapes.ts";
 import { AggregatorProgram } from "../../../../test/support/aggregator-program.ts";
 import { seed } from "../../../../test/support/fuzz.ts";
 import { Prometheus } from "../../../../test/support/prometheus.ts";
