@@ -1,6 +1,6 @@
 // The commands of package.json: `node .scripts/dev.js test packages/wal`.
 import { spawn } from "node:child_process";
-import { statSync } from "node:fs";
+import { readdirSync, statSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 
 const root = fileURLToPath(new URL("../", import.meta.url));
@@ -8,14 +8,6 @@ const modules = "node_modules";
 const compiler = `${modules}/typescript/bin/tsc`;
 /** Where Node keeps the sources without their types, and compiled. Child processes inherit it. */
 const compileCache = { NODE_COMPILE_CACHE: `${root}.cache/compiled` };
-
-const scenarios: Record<string, string> = {
-  "bad-day": "test/scenarios/bad-day/main.ts",
-  "ordinary-days": "test/scenarios/ordinary-days/main.ts",
-  "metric-days": "test/scenarios/metric-days/main.ts",
-  soak: "test/scenarios/soak/main.ts",
-  kubelet: "test/scenarios/kubelet/main.ts",
-};
 
 /** The parts of `npm run check`, with the arguments for Node of each step. */
 const checks: Record<string, string[][]> = {
@@ -63,7 +55,11 @@ const commands: Record<string, (given: string[]) => Promise<unknown>> = {
     given[0] === "mutants"
       ? program("test/simulation/mutants/main.ts", given.slice(1))
       : program("test/simulation/main.ts", given),
-  scenario: ([name = "", ...given]) => program(choose(scenarios, name, "play"), given),
+  scenario: ([name = "", ...given]) => {
+    const names = readdirSync(`${root}test/scenarios`);
+    if (!names.includes(name)) fail(`Cannot play "${name}": expected ${names.join(", ")}.`);
+    return program(`test/scenarios/${name}/main.ts`, given);
+  },
   build: () => build(),
   release: async (given) => {
     await install();

@@ -16,23 +16,13 @@ export const tiers = [
   "release",
 ];
 
-/** The first row that matches a path decides. The kubelet's test is run by its scenario. */
-const rows: readonly (readonly [RegExp, string])[] = [
-  [/^test\/smoke\//, "smoke"],
-  [/^test\/nightly\//, "nightly"],
-  [/^test\/release\//, "release"],
-  [/^test\/scenarios\/kubelet\//, "kubelet"],
-  [/^test\/work\//, "work"],
-  [/\/interop\//, "interop"],
-  [/\/integration\//, "integration"],
-  [/^test\/compatibility\/.*\.fuzz\./, "logic"],
-  [/^(examples|test\/(access|compatibility|bench\/fleet))\//, "integration"],
-  [/^test\/simulation\/schedules\//, "schedules"],
-];
-
-/** @param path - A test file, relative to the repository. */
+/**
+ * The folder is the tier. The kubelet's test is run by its scenario.
+ *
+ * @param path - A test file, relative to the repository.
+ */
 export function tierOf(path: string): string {
-  return rows.find(([pattern]) => pattern.test(path))?.[1] ?? "logic";
+  return path.split("/").find((folder) => [...tiers, "kubelet"].includes(folder)) ?? "logic";
 }
 
 /** Whether a file starts programs. If so, it needs a build, and gets a process of its own. */
@@ -42,7 +32,7 @@ export function startsPrograms(path: string): boolean {
 
 /** All test files, sorted. */
 export function testFiles(): string[] {
-  const patterns = ["{examples,test}/**/*.test.ts", "packages/*/test/**/*.test.ts"];
+  const patterns = ["test/**/*.test.ts", "packages/*/test/**/*.test.ts"];
   return globSync(patterns, { cwd: root }).toSorted();
 }
 
