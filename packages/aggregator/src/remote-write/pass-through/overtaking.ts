@@ -21,7 +21,7 @@ import type { Position } from "./series-order.ts";
 /** What is known of a sender's retries when its request arrives. */
 export interface Retries {
   readonly nowMillis: number;
-  /** Absent unless a recent sender goes on with newer requests while older ones await retries. */
+  /** The backoff of a recent sender that sends newer requests while older ones await retries. */
   readonly backoff: Backoff | undefined;
   /** How much longer requests that have failed at an entrance may be retried; see `Watermarks`. */
   readonly retryMillis: number;
@@ -54,7 +54,7 @@ export class Overtaking {
     return (this.#ends = this.#ends.filter(isAhead));
   }
 
-  /** Until when a request is held; undefined if none of its series has been held lately. */
+  /** The end of a request's hold; undefined if none of its series has been held lately. */
   heldUntilMillis(request: SeriesBatch, found: Position, retries: Retries): number | undefined {
     const { nowMillis } = retries;
     for (const [number, endMillis] of this.holds) {

@@ -42,7 +42,7 @@ export const verdicts = {
 export interface Position {
   /** The request's sequence number. */
   readonly request: number;
-  /** Until when its series are held already; see `overtaking.ts`. */
+  /** The end of the hold that its series have already; see `overtaking.ts`. */
   heldUntilMillis: number;
   /**
    * Whether the request may share a series with the current round, and so must wait until that is
