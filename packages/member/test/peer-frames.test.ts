@@ -157,6 +157,7 @@ test("first frames are decoded as encoded; anything else is read or refused", as
       const from = toMemberId(clusterId);
       const hello = {
         ...{ protocol: peerProtocolVersion, clusterId, from, to: from, peerUrls },
+        release: peerUrls.length % 2 === 0 ? undefined : "0.7.0",
         purpose: "messages" as const,
       };
       assert.deepEqual(decodeHello(encodeHello(hello)), hello);
