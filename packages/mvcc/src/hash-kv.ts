@@ -98,7 +98,7 @@ export async function hashVersions(
   return hash.value();
 }
 
-/** CRC-32C over rows and their keys. Hot: it collects them, since each call makes a `DataView`. */
+/** CRC-32C over rows and their keys. Hot: it collects them, to make few native calls. */
 class RowsCrc {
   readonly #waiting = Buffer.allocUnsafeSlow(32 * 1024);
   #length = 0;
@@ -111,14 +111,15 @@ class RowsCrc {
   /** @param row - May be borrowed from a scan. */
   add(key: Key, row: Uint8Array): void {
     const waiting = this.#waiting;
+    const bytes = row.subarray(0, row.length);
     const size = key.length + row.length;
     if (this.#length + size > waiting.length) this.value();
     if (size > waiting.length) {
-      this.#crc = crc32c(row, crc32c(keyToBytes(key), this.#crc));
+      this.#crc = crc32c(bytes, crc32c(keyToBytes(key), this.#crc));
       return;
     }
     for (let at = 0; at < key.length; at++) waiting[this.#length++] = key.charCodeAt(at);
-    waiting.set(row.subarray(0, row.length), this.#length);
+    waiting.set(bytes, this.#length);
     this.#length += row.length;
   }
 

@@ -157,7 +157,8 @@ export interface ScanRange {
   readonly end?: Key;
   /**
    * Values are borrowed: valid until the visitor returns or reads the backend. Much cheaper for a
-   * visitor that does not keep rows. @default false
+   * visitor that does not keep rows. Their `length` may be less than their `byteLength`, so give
+   * native code `row.subarray(0, row.length)`. @default false
    */
   readonly reusesBuffer?: boolean;
 }

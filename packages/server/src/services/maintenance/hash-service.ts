@@ -51,7 +51,8 @@ class DatabaseHash implements SlicedTask {
       let rest: Key | undefined;
       const { backend } = this.#context.member.state.store;
       backend.scan(bucket, { begin: this.#begin, reusesBuffer: true }, (key, row) => {
-        this.#hash = crc32c(row, crc32c(Buffer.from(bucket + key, "latin1"), this.#hash));
+        this.#hash = crc32c(Buffer.from(bucket + key, "latin1"), this.#hash);
+        this.#hash = crc32c(row.subarray(0, row.length), this.#hash);
         bytes += row.length + key.length;
         if (bytes < bytesPerSlice) return true;
         rest = `${key}\0`;
