@@ -1,8 +1,11 @@
 /** Makes keys, certificates and signing requests, all in PEM. New keys are ECDSA on P-256. */
-import "reflect-metadata";
 import { KeyObject, webcrypto } from "node:crypto";
 import { isIP } from "node:net";
-import * as x509 from "@peculiar/x509";
+import type { Extension } from "@peculiar/x509";
+
+// The library needs the polyfill while it loads. Chunks of a bundle keep no order of static imports.
+await import("reflect-metadata");
+const x509 = await import("@peculiar/x509");
 
 /** Whom a certificate names. */
 export interface Subject {
@@ -110,7 +113,7 @@ export function usagesOf({ hosts }: Subject): string[] {
   return hosts.length === 0 ? [clientAuth] : [serverAuth, clientAuth];
 }
 
-function extensionsOf(subject: Subject): x509.Extension[] {
+function extensionsOf(subject: Subject): Extension[] {
   const names = subject.hosts.map((value) => {
     return { type: isIP(value) === 0 ? ("dns" as const) : ("ip" as const), value };
   });

@@ -1,8 +1,10 @@
 /** Loaded only when a member needs a new certificate of its own: the library is large. */
-import "reflect-metadata";
 import { KeyObject, webcrypto } from "node:crypto";
 import { isIP } from "node:net";
-import * as x509 from "@peculiar/x509";
+
+// The library needs the polyfill while it loads. Chunks of a bundle keep no order of static imports.
+await import("reflect-metadata");
+const x509 = await import("@peculiar/x509");
 
 const algorithm = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" };
 /** A host whose clock is behind by up to this accepts the certificate. */
