@@ -1,7 +1,7 @@
-/** `quoratectl rules suggest --relabel`: the drops alone, for the remote write of a Prometheus. */
+/** `quoratectl rules suggest --relabel`: the drops alone, for the remote write of a sender. */
 import { counted, findReaders, firstOf, suggest, type SuggestRequest } from "@quorate/operations";
 import { CommandLineError } from "@quorate/program";
-import { formatDrops, maySelect, seriesOf, type Spelling } from "@quorate/rule-tools";
+import { formatDrops, maySelect, pasteHints, seriesOf, type Spelling } from "@quorate/rule-tools";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
 import { type ReaderFlags, readersOf } from "./readers.ts";
@@ -17,8 +17,6 @@ interface DropFlags extends SourceFlags, ReaderFlags, Omit<SettingFlags, "aggreg
 const shownLines = 20;
 
 const hints = [
-  "",
-  "Paste this below the url of a remote write, and reload. Your Prometheus keeps all series.",
   "The receiver loses these metrics, also for readers that were not given or that come later.",
   "The figures hold for a remote write that has sent all series so far.",
 ];
@@ -79,6 +77,8 @@ export async function suggestDrops(
     `Checked against ${counted(expressions, "distinct expression")} of these readers:`,
     ...firstOf(origins, 5 * shownLines).map((origin) => `  ${origin}`),
     ...warnings.map((each) => `WARNING: ${each}`),
+    "",
+    pasteHints[spelling],
     ...hints,
   ];
   await output.print(

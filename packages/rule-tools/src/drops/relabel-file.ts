@@ -1,18 +1,7 @@
 /** Formats drops as the relabeling of a remote write. */
-import { comment } from "../suggest/advice-file.ts";
 import { literalPattern } from "../verify/query-parts.ts";
 import type { Counted } from "./drops.ts";
-
-/**
- * The names of the fields, and the indentation that they have below the `url` of a remote write.
- */
-const spellings = {
-  prometheus: { list: "write_relabel_configs", source: "source_labels", indent: "    " },
-  operator: { list: "writeRelabelConfigs", source: "sourceLabels", indent: "      " },
-} as const;
-
-/** Prometheus' own configuration, or a resource of Prometheus Operator. */
-export type Spelling = keyof typeof spellings;
+import { spellDrops, type Spelling } from "./spellings.ts";
 
 const namesPerEntry = 200;
 const shownMetrics = 3;
@@ -23,19 +12,11 @@ export function formatDrops(
   spelling: Spelling,
   head: readonly string[],
 ): string {
-  const { list, source, indent } = spellings[spelling];
-  const entries = entriesOf(metrics).map((entry) => {
-    const lines = [
-      `- ${source}: [__name__]`,
-      `  regex: '${patternOf(entry.map(({ name }) => name.split(/(?<=[_.:])/)))}'`,
-      "  action: drop",
-    ];
-    const inner = `${indent}  `;
-    return comment([savingText(entry)], inner) + lines.map((line) => `${inner}${line}\n`).join("");
-  });
-  const place = `In your remote write, ${list} must begin in the same column as url.`;
-  const empty = entries.length === 0 ? " []" : "";
-  return `${comment([...head, place], indent)}${indent}${list}:${empty}\n${entries.join("")}`;
+  const entries = entriesOf(metrics).map((entry) => ({
+    remark: savingText(entry),
+    pattern: patternOf(entry.map(({ name }) => name.split(/(?<=[_.:])/))),
+  }));
+  return spellDrops(entries, spelling, head);
 }
 
 /** Adds up the series of some metrics. */

@@ -2,9 +2,7 @@
 import { comment } from "../suggest/advice-file.ts";
 
 /** Prometheus, a resource of Prometheus Operator, vmagent, and Grafana Alloy. */
-export const spellings = ["prometheus", "operator", "vmagent", "alloy"] as const;
-
-export type Spelling = (typeof spellings)[number];
+export type Spelling = "prometheus" | "operator" | "vmagent" | "alloy";
 
 /** One step of a relabeling, which drops the metrics whose names match a pattern. */
 export interface DropEntry {
