@@ -45,6 +45,11 @@ export interface PlacedExpression {
   readonly isLoggedOnce?: boolean;
   /** Whether an operator has set it aside, so that it prevents no rule. */
   readonly setAside?: boolean;
+  /**
+   * Whether only the scraper evaluates it, on its own series, and the receiver's rules are known.
+   * What the receiver gets then does not matter to it.
+   */
+  readonly isScraperOnly?: boolean;
   /** Whether `text` is not an expression, but the words of a file that cannot be read. */
   readonly isFragment?: boolean;
 }

@@ -14,6 +14,7 @@ export type Waiver = keyof typeof waiverTexts;
 /** Each waiver as a clause about the reader. */
 export const waiverTexts = {
   "set-aside": "it is set aside",
+  scraper: "only the scraper evaluates it",
   once: "it was logged only once",
   nameless: "it names no metric",
 } as const;
@@ -25,7 +26,7 @@ export class Policy {
   readonly #rules: DelayCheck;
 
   constructor(expressions: readonly PlacedExpression[]) {
-    const all = new DelayCheck(expressions.filter((each) => each.setAside !== true));
+    const all = new DelayCheck(expressions.filter((each) => !isExempt(each)));
     this.#rules = all;
     const isWaived = (rule: PlacedExpression, uses = all.usesOf(rule)): boolean =>
       uses.length > 0 && uses.every((use) => this.waiverOf(rule, use) !== undefined);
@@ -49,8 +50,15 @@ export class Policy {
 }
 
 /** The waiver that applies to all selectors of an expression, if any. */
-export function waiverOfWhole({ setAside, isLoggedOnce }: PlacedExpression): Waiver | undefined {
-  return setAside ? "set-aside" : isLoggedOnce ? "once" : undefined;
+export function waiverOfWhole(expression: PlacedExpression): Waiver | undefined {
+  if (expression.setAside) return "set-aside";
+  if (expression.isScraperOnly) return "scraper";
+  return expression.isLoggedOnce ? "once" : undefined;
+}
+
+/** Whether an expression needs nothing of what is sent, so that it does not even prevent a drop. */
+export function isExempt({ setAside, isScraperOnly }: PlacedExpression): boolean {
+  return setAside === true || isScraperOnly === true;
 }
 
 /**
