@@ -36,6 +36,7 @@ export {
 } from "./plan.ts";
 export { dropsSamples, planFor, type PlanOptions } from "./planner.ts";
 export { predict, type Prediction, type PredictOptions } from "./predict.ts";
+export { thinningOf } from "./thinning.ts";
 
 // Only quorate-client passes these on.
 /** @public */

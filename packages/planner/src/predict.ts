@@ -13,11 +13,14 @@ import type { PassedDespite } from "./pass-cause.ts";
 import { fedPlanOf, nextPlanOf, overflowKeyOf, type Plan, resultKeysOf } from "./plan.ts";
 import { planFor, type PlanOptions } from "./planner.ts";
 import { labelledType, type SeriesType, type Statistic } from "./output-spec.ts";
+import { thinningOf } from "./thinning.ts";
 
 /** The series that receivers will get as a consequence of one input series. */
 export interface Prediction {
   /** Whether the input series itself passes through to the receivers. */
   readonly isPassedOn: boolean;
+  /** Present if it passes through with only one sample in each interval of this length. */
+  readonly thinnedMillis?: number | undefined;
   readonly results: readonly PredictedResult[];
   /** The aggregation rules that apply to the input series. Only one of them keeps its name. */
   readonly aggregations: readonly AggregationVersion[];
@@ -88,8 +91,10 @@ export function predict(
     scope: anyTime,
   };
   const { plans, isPassedOn, passedDespite } = planFor(matched, series, options);
+  const thinning = isPassedOn && thinningOf(namespaces, metric, options.atMillis, matched);
   return {
     isPassedOn,
+    ...(thinning && { thinnedMillis: thinning.snapshot.thinning.intervalMillis }),
     results: plans.flatMap((plan) => resultsOf(metric, plan)),
     aggregations: matched.aggregations,
     passedDespite,

@@ -74,6 +74,7 @@ export function findRuleSet(
     rollupRules: [],
     ...(ruleSet.aggregationRules && { aggregationRules: [] }),
     ...(ruleSet.budgets && { budgets: [] }),
+    ...(ruleSet.thinningRules && { thinningRules: [] }),
   };
   const empty = { ...ruleSet, ...none, tombstoned: false };
   return ruleSetAt(ruleSet, change.atNanos) ?? empty;

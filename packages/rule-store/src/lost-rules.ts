@@ -98,11 +98,17 @@ export class LostRuleKeeper {
 function startsOf({ namespaces, ruleSets }: RuleView, now: number): ReadonlyMap<string, number> {
   const starts = new Map<string, number>();
   for (const { name } of namespaces.namespaces) {
-    const { versions = [], aggregations, budgets = [] } = ruleSets.get(name)?.rules ?? {};
+    const {
+      versions = [],
+      aggregations,
+      budgets = [],
+      thinning = [],
+    } = ruleSets.get(name)?.rules ?? {};
     for (const { snapshot, fromMillis, untilMillis } of [
       ...versions,
       ...(aggregations?.versions ?? []),
       ...budgets,
+      ...thinning,
     ]) {
       if (snapshot.tombstoned || untilMillis <= now) continue;
       starts.set(name, Math.min(starts.get(name) ?? Infinity, fromMillis));
@@ -136,6 +142,10 @@ function handOver(kept: Kept, next: MirroredRuleSet | undefined): MirroredRuleSe
     budgets: [
       ...(old.budgets ?? []).map((rule) => end(rule, {})),
       ...(next?.rules.ruleSet.budgets ?? []),
+    ],
+    thinningRules: [
+      ...(old.thinningRules ?? []).map((rule) => end(rule, {})),
+      ...(next?.rules.ruleSet.thinningRules ?? []),
     ],
   };
   return { ...(next ?? kept.ruleSet), rules: new CompiledRules(ruleSet) };

@@ -8,9 +8,15 @@ import {
   type RollupSnapshot,
   type Rule,
   type RuleSet,
+  type ThinningSnapshot,
 } from "@quorate/rules";
 
-type Snapshot = AggregationSnapshot | BudgetSnapshot | MappingSnapshot | RollupSnapshot;
+type Snapshot =
+  | AggregationSnapshot
+  | BudgetSnapshot
+  | MappingSnapshot
+  | RollupSnapshot
+  | ThinningSnapshot;
 
 /**
  * Gives each new version of a rule the cut-over of the version that it replaces, if that one is
@@ -32,7 +38,7 @@ export function replacePending(before: RuleSet, after: RuleSet, nowNanos: bigint
     const known = new Map(old.map(({ uuid, snapshots }) => [uuid, snapshots]));
     return rules.map((rule) => advanced(rule, known.get(rule.uuid) ?? [], nowNanos));
   };
-  const { aggregationRules, budgets } = after;
+  const { aggregationRules, budgets, thinningRules } = after;
   const ruleSet = {
     ...after,
     mappingRules: advance(before.mappingRules, after.mappingRules),
@@ -41,6 +47,7 @@ export function replacePending(before: RuleSet, after: RuleSet, nowNanos: bigint
       aggregationRules: advance(before.aggregationRules, aggregationRules),
     }),
     ...(budgets && { budgets: advance(before.budgets, budgets) }),
+    ...(thinningRules && { thinningRules: advance(before.thinningRules, thinningRules) }),
   };
   const [cutoverNanos = after.cutoverNanos] = allRules(ruleSet)
     .flatMap(({ rule }): readonly Snapshot[] => rule.snapshots.slice(-1))

@@ -39,7 +39,7 @@ export class RuleCounts {
 
   /** The numbers of all rules, those that match nothing included. */
   list(ruleSet: RuleSet): readonly RuleCount[] {
-    return allRules(definitionsOf({ ...ruleSet, budgets: [] })).map(
+    return allRules(definitionsOf({ ...ruleSet, budgets: [], thinningRules: [] })).map(
       ({ kind, rule: { id = "", name } }) => {
         return { kind, uuid: id, name, matched: this.#byRule.get(id)?.matched ?? 0 };
       },

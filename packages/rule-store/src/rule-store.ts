@@ -246,7 +246,15 @@ export class RuleStore {
     const rollupRules = newestVersions(ruleSet.rollupRules);
     const aggregationRules = newestVersions(ruleSet.aggregationRules ?? []);
     const budgets = newestVersions(ruleSet.budgets ?? []);
-    const newest = { ...ruleSet, mappingRules, rollupRules, aggregationRules, budgets };
+    const thinningRules = newestVersions(ruleSet.thinningRules ?? []);
+    const newest = {
+      ...ruleSet,
+      mappingRules,
+      rollupRules,
+      aggregationRules,
+      budgets,
+      thinningRules,
+    };
     const values = { ruleSet: encodeRuleSet(newest), options: encodeRuleOptions(newest) };
     const { namespace } = ruleSet;
     const proposal = { namespace, ...values, namespaces: undefined, document, note: "" };
@@ -284,6 +292,7 @@ export class RuleStore {
     const wanted = {
       aggregationRules: [],
       budgets: [],
+      thinningRules: [],
       ...definitionsOf(await this.getAt(namespace, to, options)),
     };
     return await this.change(namespace, (present) => planChanges(present, wanted), options);

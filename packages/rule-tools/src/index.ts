@@ -18,6 +18,7 @@ export {
 } from "./expressions/policy.ts";
 export { type Cadence, otherLabel, whyTooLate } from "./expressions/replacement.ts";
 export { seriesMatching } from "./expressions/supposed-series.ts";
+export { whyThinningBreaks } from "./expressions/thinning.ts";
 export {
   admitsName,
   analyzeExpression,

@@ -17,6 +17,7 @@ export { defaultLatenessMillis } from "./aggregation/lateness.ts";
 export { usualReplicaLabels } from "./aggregation/replica-labels.ts";
 export { keepsLabel, partLabels, resultLabels, resultName } from "./aggregation/result-labels.ts";
 export { formatSelector, parseSelector, SeriesSelector } from "./aggregation/series-selector.ts";
+export type { Thinning } from "./aggregation/thinning.ts";
 export { allRules } from "./change/all-rules.ts";
 export { applyChanges } from "./change/apply-changes.ts";
 export { type CutoverOptions, suggestCutover, windowsOf } from "./change/cutover.ts";
@@ -39,6 +40,7 @@ export {
   type RuleDefinition,
   type RuleDefinitions,
   type RuleDocument,
+  type ThinningDefinition,
 } from "./change/rule-definition.ts";
 export { formatOutput, formatQuantity, plainAggregationRule } from "./document/aggregation-rule.ts";
 export { diffRules, formatDifferences, type RuleDifference } from "./document/diff-rules.ts";
@@ -65,6 +67,7 @@ export {
 } from "./document/r2-output.ts";
 export { parseTransformation } from "./document/read-rules.ts";
 export { plainRuleOptions } from "./document/rule-options.ts";
+export { thinningRule } from "./document/thinning.ts";
 export type { Tree } from "./document/tree.ts";
 export { FilterError } from "./filter/filter-error.ts";
 export { type FilterClause, parseFilter } from "./filter/tag-filter.ts";
@@ -79,7 +82,7 @@ export {
   type MatchResult,
   type Stage,
 } from "./match/match-result.ts";
-export type { BudgetVersion, Rollup, Version } from "./match/version.ts";
+export type { BudgetVersion, Rollup, ThinningVersion, Version } from "./match/version.ts";
 export { parseM3Metric } from "./metric/m3-metric.ts";
 export { MetricError } from "./metric/metric-error.ts";
 export { defaultNamespace, type Metric } from "./metric/metric.ts";
@@ -110,6 +113,7 @@ export {
   type RuleSnapshot,
   type StoragePolicy,
   type Tag,
+  type ThinningSnapshot,
   type Transformation,
   transformations,
 } from "./model.ts";

@@ -1,4 +1,5 @@
 import type { Aggregate } from "./aggregation/aggregate.ts";
+import type { Thinning } from "./aggregation/thinning.ts";
 
 /**
  * The rules of metrics as they are stored: who may have changed what, and from when it holds.
@@ -32,6 +33,8 @@ export interface RuleSet {
   readonly aggregationRules?: readonly AggregationRule[];
   /** The budgets of series, stored like the aggregation rules. Absent if there never were any. */
   readonly budgets?: readonly Rule<BudgetSnapshot>[];
+  /** Stored like the budgets. At most one is not deleted. Absent if there never were any. */
+  readonly thinningRules?: readonly Rule<ThinningSnapshot>[];
   /**
    * What a newer M3 or Quorate has stored and this model cannot hold, with its place. Such rules
    * can be used, but not written. Absent if there is nothing.
@@ -104,6 +107,11 @@ export interface RollupSnapshot extends RuleSnapshot {
 /** One version of an {@link AggregationRule}. */
 export interface AggregationSnapshot extends RuleSnapshot {
   readonly aggregate: Aggregate;
+}
+
+/** One version of a thinning rule. Its `filter` is a series selector. */
+export interface ThinningSnapshot extends RuleSnapshot {
+  readonly thinning: Thinning;
 }
 
 /** One version of a budget. Its `filter` is a series selector. */

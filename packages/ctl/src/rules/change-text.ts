@@ -21,7 +21,7 @@ export function changeText(output: Output, differences: readonly RuleDifference[
       const { kind, before, after } = difference;
       if (before !== undefined || after === undefined) return formatDifferences([difference]);
       const does = describeRule(after).replaceAll("\n", "\n          ");
-      const key = kind === "aggregation" || kind === "budget" ? "match" : "filter";
+      const key = kind === "mapping" || kind === "rollup" ? "filter" : "match";
       return `+ ${kind} rule "${after.name}"\n    ${key}: ${after.filter}\n    does: ${does}\n`;
     })
     .join("")

@@ -47,6 +47,7 @@ function chooseRules(rules: RuleDefinitions, names: readonly string[]): RuleDefi
     ...rules,
     ...(rules.aggregationRules && { aggregationRules: rules.aggregationRules.filter(isChosen) }),
     ...(rules.budgets && { budgets: rules.budgets.filter(isChosen) }),
+    ...(rules.thinningRules && { thinningRules: rules.thinningRules.filter(isChosen) }),
     mappingRules: rules.mappingRules.filter(isChosen),
     rollupRules: rules.rollupRules.filter(isChosen),
   };

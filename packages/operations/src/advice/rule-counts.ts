@@ -51,7 +51,7 @@ export class RuleCounts {
     this.#after = after;
     this.#options = options;
     for (const [namespace, { ruleSet }] of after) {
-      for (const { kind, rule } of allRules({ ...ruleSet, budgets: [] })) {
+      for (const { kind, rule } of allRules({ ...ruleSet, budgets: [], thinningRules: [] })) {
         const { name = "", tombstoned = true } = rule.snapshots.at(-1) ?? {};
         const tally = { namespace, kind, name, matches: 0, matched: 0, made: new Set<string>() };
         if (!tombstoned) this.#tallies.set(`${namespace} ${rule.uuid}`, tally);

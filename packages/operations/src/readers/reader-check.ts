@@ -273,7 +273,9 @@ export function changedRules(
 ): readonly PlacedRule[] {
   return [...new Set([...before.keys(), ...after.keys()])].flatMap((namespace) =>
     diffRules({ ...noRules, ...before.get(namespace) }, { ...noRules, ...after.get(namespace) })
-      .flatMap((each) => (each.kind === "budget" ? [] : [each.before, each.after]))
+      .flatMap((each) =>
+        each.kind === "budget" || each.kind === "thinning" ? [] : [each.before, each.after],
+      )
       .flatMap((rule) => (rule === undefined ? [] : { namespace, rule })),
   );
 }

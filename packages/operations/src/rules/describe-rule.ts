@@ -13,9 +13,16 @@ import {
   type RollupDefinition,
   type RuleOptions,
   type StoragePolicy,
+  type Thinning,
+  type ThinningDefinition,
 } from "@quorate/rules";
 
-type Definition = MappingDefinition | RollupDefinition | AggregationDefinition | BudgetDefinition;
+type Definition =
+  | MappingDefinition
+  | RollupDefinition
+  | AggregationDefinition
+  | BudgetDefinition
+  | ThinningDefinition;
 
 /** Says in a few words what a rule does: `Sum by service as requests_by_service; 1m:40d`. */
 export function describeRule(rule: Definition): string {
@@ -30,6 +37,7 @@ export function describeOptions(options: RuleOptions | undefined): string {
 
 function describeEffect(rule: Definition): string {
   if ("budget" in rule) return describeBudget(rule.budget);
+  if ("thinning" in rule) return describeThinning(rule.thinning);
   if ("aggregate" in rule) return describeAggregate(rule);
   if ("targets" in rule) {
     return rule.targets
@@ -48,6 +56,11 @@ function describeEffect(rule: Definition): string {
       return `${types}${policiesText(rule.storagePolicies)}`;
     }
   }
+}
+
+function describeThinning({ intervalMillis, except }: Thinning): string {
+  const keeps = `keeps one sample in ${formatMillis(intervalMillis)} of what no other rule takes`;
+  return except.length === 0 ? keeps : `${keeps}, except ${except.join(", ")}`;
 }
 
 function describeBudget({ total, share, limit, per, tenant }: Budget): string {

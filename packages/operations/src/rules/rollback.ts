@@ -42,7 +42,7 @@ export async function planRollback(
   }
   const earlier = await store.getAt(namespace, { version: to });
   const before = definitionsOf(present.ruleSet);
-  const after = { aggregationRules: [], budgets: [], ...definitionsOf(earlier) };
+  const after = { aggregationRules: [], budgets: [], thinningRules: [], ...definitionsOf(earlier) };
   const sideEffects = await brokenReaderEffects(store, [{ namespace, before, after }]);
   return { present, to, differences: diffRules(before, after), sideEffects };
 }

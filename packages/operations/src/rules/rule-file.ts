@@ -163,7 +163,13 @@ export function validFileOf(
 
 /** A file that stands for a whole namespace: it has no rules of the kinds that it leaves out. */
 export function withAllKinds(file: RuleFile): RuleFile {
-  const none = { aggregationRules: [], mappingRules: [], rollupRules: [], budgets: [] };
+  const none = {
+    aggregationRules: [],
+    mappingRules: [],
+    rollupRules: [],
+    budgets: [],
+    thinningRules: [],
+  };
   return { ...file, rules: { ...none, ...file.rules } };
 }
 

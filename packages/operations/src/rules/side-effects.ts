@@ -73,7 +73,12 @@ export async function newNamespaceEffects(
   if (namespace === defaultNamespace) return [];
   const effects: SideEffect[] = [];
   const common = await rulesAfter(store, defaultNamespace, plans, effects);
-  const stopped = allRules({ ...common, aggregationRules: [], budgets: [] }).filter(({ rule }) =>
+  const stopped = allRules({
+    ...common,
+    aggregationRules: [],
+    budgets: [],
+    thinningRules: [],
+  }).filter(({ rule }) =>
     parseFilter(rule.filter).clauses.every(
       ({ tag, pattern }) => tag !== "namespace" || pattern.matches(namespace),
     ),

@@ -15,7 +15,7 @@ import {
 import type { RuleEdit } from "../change-options.ts";
 
 /** The kinds that M3's API has. It neither shows nor changes aggregation rules. */
-export type M3Kind = Exclude<RuleKind, "aggregation" | "budget">;
+export type M3Kind = Extract<RuleKind, "mapping" | "rollup">;
 
 /** A stored rule as M3's API shows it. */
 export interface ReadRule {

@@ -6,6 +6,7 @@ import {
   type Rule,
   type RuleSet,
   type RuleSnapshot,
+  type ThinningSnapshot,
 } from "../model.ts";
 import { versionsInForce } from "./in-force.ts";
 import {
@@ -21,6 +22,7 @@ import {
   type MappingDefinition,
   type RollupDefinition,
   type RuleDefinition,
+  type ThinningDefinition,
 } from "./rule-definition.ts";
 import { isLive, RuleList } from "./rule-list.ts";
 
@@ -70,6 +72,12 @@ const budget: KindOfRule<BudgetDefinition, BudgetSnapshot> = {
   clear: (rule) => rule,
 };
 
+const thinning: KindOfRule<ThinningDefinition, ThinningSnapshot> = {
+  kind: "thinning",
+  toSnapshot: (rule, stamp) => ({ ...ruleSnapshot(rule, stamp), thinning: rule.thinning }),
+  clear: (rule) => rule,
+};
+
 /**
  * Makes several changes as one: all have the same stamp and hold from the same instant on.
  *
@@ -96,7 +104,8 @@ export function applyChanges(
   const ofRollup = changes.filter((change) => change.kind === "rollup");
   const ofAggregation = changes.filter((change) => change.kind === "aggregation");
   const ofBudgets = changes.filter((change) => change.kind === "budget");
-  const { aggregationRules = [], budgets = [] } = ruleSet;
+  const ofThinning = changes.filter((change) => change.kind === "thinning");
+  const { aggregationRules = [], budgets = [], thinningRules = [] } = ruleSet;
   return {
     ...ruleSet,
     ...stamp,
@@ -106,6 +115,9 @@ export function applyChanges(
       aggregationRules: applyTo(aggregationRules, ofAggregation, aggregation, stamp, options),
     }),
     ...(ofBudgets.length > 0 && { budgets: applyTo(budgets, ofBudgets, budget, stamp, options) }),
+    ...(ofThinning.length > 0 && {
+      thinningRules: applyTo(thinningRules, ofThinning, thinning, stamp, options),
+    }),
   };
 }
 
@@ -122,6 +134,9 @@ export function deleteRuleSet(ruleSet: RuleSet, options: ChangeOptions): RuleSet
       aggregationRules: ruleSet.aggregationRules.map((rule) => bury(rule, aggregation, stamp)),
     }),
     ...(ruleSet.budgets && { budgets: ruleSet.budgets.map((rule) => bury(rule, budget, stamp)) }),
+    ...(ruleSet.thinningRules && {
+      thinningRules: ruleSet.thinningRules.map((rule) => bury(rule, thinning, stamp)),
+    }),
   };
 }
 

@@ -13,6 +13,7 @@ import {
   type BudgetDefinition,
   type MappingDefinition,
   type RollupDefinition,
+  type ThinningDefinition,
 } from "./rule-definition.ts";
 
 type Snapshot = MappingSnapshot | RollupSnapshot | AggregationSnapshot;
@@ -61,9 +62,14 @@ export function suggestCutover(
 
 /** The lengths of a rule's windows, in nanoseconds. One that only drops has none. */
 export function windowsOf(
-  rule: MappingDefinition | RollupDefinition | AggregationDefinition | BudgetDefinition,
+  rule:
+    | MappingDefinition
+    | RollupDefinition
+    | AggregationDefinition
+    | BudgetDefinition
+    | ThinningDefinition,
 ): bigint[] {
-  if ("budget" in rule) return [];
+  if ("budget" in rule || "thinning" in rule) return [];
   if ("aggregate" in rule) {
     const { outputs, intervalMillis } = rule.aggregate;
     return outputs.length === 0 ? [] : [BigInt(intervalMillis) * 1_000_000n];

@@ -6,6 +6,7 @@ import {
   type Rule,
   type RuleSet,
   type RuleSnapshot,
+  type ThinningSnapshot,
 } from "../model.ts";
 import { versionsInForce } from "./in-force.ts";
 import { type RuleKind } from "./rule-change.ts";
@@ -36,7 +37,8 @@ export type RuleHistoryEntry =
   | RuleHistoryEntryOf<"mapping", MappingSnapshot>
   | RuleHistoryEntryOf<"rollup", RollupSnapshot>
   | RuleHistoryEntryOf<"aggregation", AggregationSnapshot>
-  | RuleHistoryEntryOf<"budget", BudgetSnapshot>;
+  | RuleHistoryEntryOf<"budget", BudgetSnapshot>
+  | RuleHistoryEntryOf<"thinning", ThinningSnapshot>;
 
 /** What a change did to one rule of one kind. */
 export interface RuleHistoryEntryOf<Kind extends RuleKind, Snapshot> {
@@ -66,6 +68,9 @@ export function historyOf(ruleSet: RuleSet): HistoryEntry[] {
   for (const rule of ruleSet.budgets ?? []) {
     for (const entry of entriesOf(rule)) add({ kind: "budget", ...entry });
   }
+  for (const rule of ruleSet.thinningRules ?? []) {
+    for (const entry of entriesOf(rule)) add({ kind: "thinning", ...entry });
+  }
   return [...Map.groupBy(entries, ({ to }) => to.lastUpdatedAtNanos)]
     .sort(([a], [b]) => Number(b - a))
     .map(([atNanos, rules]) => ({
@@ -91,8 +96,10 @@ export function ruleSetAt(ruleSet: RuleSet, atNanos: bigint): RuleSet | undefine
   const rollupRules = rulesAt(ruleSet.rollupRules, atNanos);
   const aggregationRules = ruleSet.aggregationRules && rulesAt(ruleSet.aggregationRules, atNanos);
   const budgets = ruleSet.budgets && rulesAt(ruleSet.budgets, atNanos);
-  const newest = [...mappingRules, ...rollupRules, ...(aggregationRules ?? []), ...(budgets ?? [])]
-    .flatMap((rule): readonly RuleSnapshot[] => rule.snapshots)
+  const thinningRules = ruleSet.thinningRules && rulesAt(ruleSet.thinningRules, atNanos);
+  const newest = [mappingRules, rollupRules, aggregationRules, budgets, thinningRules]
+    .flatMap((rules): readonly Rule<RuleSnapshot>[] => rules ?? [])
+    .flatMap((rule) => rule.snapshots)
     .reduce<RuleSnapshot | undefined>(
       (a, b) => (a === undefined || b.lastUpdatedAtNanos > a.lastUpdatedAtNanos ? b : a),
       undefined,
@@ -108,6 +115,7 @@ export function ruleSetAt(ruleSet: RuleSet, atNanos: bigint): RuleSet | undefine
     rollupRules,
     ...(aggregationRules && { aggregationRules }),
     ...(budgets && { budgets }),
+    ...(thinningRules && { thinningRules }),
     tombstoned: false,
   };
 }
@@ -134,7 +142,15 @@ export function dropOldHistory(ruleSet: RuleSet, limit: HistoryLimit): RuleSet {
     ruleSet.aggregationRules && dropOldVersions(ruleSet.aggregationRules, oldest.atNanos, limit);
   const rules = { mappingRules, rollupRules, ...(aggregationRules && { aggregationRules }) };
   const budgets = ruleSet.budgets && dropOldVersions(ruleSet.budgets, oldest.atNanos, limit);
-  return { ...ruleSet, createdAtNanos: oldest.atNanos, ...rules, ...(budgets && { budgets }) };
+  const thinningRules =
+    ruleSet.thinningRules && dropOldVersions(ruleSet.thinningRules, oldest.atNanos, limit);
+  return {
+    ...ruleSet,
+    createdAtNanos: oldest.atNanos,
+    ...rules,
+    ...(budgets && { budgets }),
+    ...(thinningRules && { thinningRules }),
+  };
 }
 
 function* entriesOf<Snapshot extends RuleSnapshot>(

@@ -3,6 +3,7 @@ import {
   type BudgetDefinition,
   type MappingDefinition,
   type RollupDefinition,
+  type ThinningDefinition,
 } from "./rule-definition.ts";
 
 /** A change of one rule. */
@@ -10,7 +11,8 @@ export type RuleChange =
   | ChangeOf<"mapping", MappingDefinition>
   | ChangeOf<"rollup", RollupDefinition>
   | ChangeOf<"aggregation", AggregationDefinition>
-  | ChangeOf<"budget", BudgetDefinition>;
+  | ChangeOf<"budget", BudgetDefinition>
+  | ChangeOf<"thinning", ThinningDefinition>;
 
 /** A change of one rule of one kind. */
 export type ChangeOf<Kind extends RuleKind, Definition> =
@@ -19,7 +21,7 @@ export type ChangeOf<Kind extends RuleKind, Definition> =
   | { readonly kind: Kind; readonly op: "delete"; readonly id: string };
 
 /** The rules of each kind have names and ids of their own. */
-export type RuleKind = "mapping" | "rollup" | "aggregation" | "budget";
+export type RuleKind = "mapping" | "rollup" | "aggregation" | "budget" | "thinning";
 
 /** Who changes rules, when, and from when on the change holds. */
 export interface ChangeOptions {

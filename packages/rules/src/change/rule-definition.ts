@@ -1,4 +1,5 @@
 import type { Aggregate } from "../aggregation/aggregate.ts";
+import type { Thinning } from "../aggregation/thinning.ts";
 import {
   type AggregationSnapshot,
   type AggregationType,
@@ -24,6 +25,8 @@ export interface RuleDefinitions {
   readonly aggregationRules?: readonly AggregationDefinition[];
   /** The budgets; absent if there never were any. */
   readonly budgets?: readonly BudgetDefinition[];
+  /** The thinning rule, if there is one; absent if there never was. */
+  readonly thinningRules?: readonly ThinningDefinition[];
 }
 
 /** The same as people write it: a kind of rule that is left out is not meant to change. */
@@ -63,6 +66,11 @@ export interface BudgetDefinition extends RuleDefinition {
   readonly budget: Budget;
 }
 
+/** What a thinning rule says. Its `filter` is a series selector. */
+export interface ThinningDefinition extends RuleDefinition {
+  readonly thinning: Thinning;
+}
+
 /** Takes what an aggregation rule says out of one of its versions. */
 export function aggregationDefinition(
   snapshot: AggregationSnapshot,
@@ -85,7 +93,8 @@ function rollupDefinition(snapshot: RollupSnapshot, id?: string): RollupDefiniti
 
 /** Lists the newest versions of the rules that are not deleted, in stored order. */
 export function definitionsOf(ruleSet: RuleSet): RuleDefinitions {
-  const { namespace, mappingRules, rollupRules, aggregationRules, budgets } = ruleSet;
+  const { namespace, mappingRules, rollupRules, aggregationRules, budgets, thinningRules } =
+    ruleSet;
   return {
     namespace,
     mappingRules: newestOf(mappingRules, mappingDefinition),
@@ -97,6 +106,12 @@ export function definitionsOf(ruleSet: RuleSet): RuleDefinitions {
       budgets: newestOf(budgets, (each, id) => ({
         ...ruleDefinition(each, id),
         budget: each.budget,
+      })),
+    }),
+    ...(thinningRules && {
+      thinningRules: newestOf(thinningRules, (each, id) => ({
+        ...ruleDefinition(each, id),
+        thinning: each.thinning,
       })),
     }),
   };

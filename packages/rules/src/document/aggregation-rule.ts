@@ -49,7 +49,7 @@ export function readAggregationRule(
 
 /** Reads the selectors under `match`, and joins them into one. */
 export function readMatch(rule: ObjectReader): string {
-  const selectors = itemsOf(rule, "match", checkedSelector);
+  const selectors = readSelectors(rule, "match");
   // A comment would hide what follows it in its line.
   return selectors.join(selectors.some((text) => text.includes("#")) ? "\nor " : " or ");
 }
@@ -192,12 +192,8 @@ function readOutputs(rule: ObjectReader): readonly AggregateOutput[] {
   return texts.flatMap((text) => rule.attempt("outputs", text.trim(), parseOutput) ?? []);
 }
 
-/** Reads a text that may have commas, or a list of them. */
-function itemsOf(
-  rule: ObjectReader,
-  key: string,
-  parse: (text: string) => string,
-): readonly string[] {
+/** Reads a selector, which may have commas, or a list of them. */
+export function readSelectors(rule: ObjectReader, key: string): readonly string[] {
   const value = rule.take(key);
   if (value instanceof Map || (Array.isArray(value) && value.length === 0)) {
     rule.report(
@@ -206,7 +202,9 @@ function itemsOf(
     );
     return [];
   }
-  return typeof value === "string" ? [rule.parsed(key, parse) ?? ""] : rule.texts(key, parse);
+  return typeof value === "string"
+    ? [rule.parsed(key, checkedSelector) ?? ""]
+    : rule.texts(key, checkedSelector);
 }
 
 function checkedSelector(text: string): string {

@@ -6,18 +6,21 @@ import {
   type RollupDefinition,
   type RuleDefinition,
   type RuleDocument,
+  type ThinningDefinition,
 } from "../change/rule-definition.ts";
 import { plainAggregationRule } from "./aggregation-rule.ts";
 import { plainBudget } from "./budget.ts";
 import type { Plain, PlainObject } from "./plain.ts";
 import { plainMappingRule, plainRollupRule } from "./plain-rules.ts";
+import { plainThinning } from "./thinning.ts";
 
 /** How a rule differs between two states. */
 export type RuleDifference =
   | DifferenceOf<"mapping", MappingDefinition>
   | DifferenceOf<"rollup", RollupDefinition>
   | DifferenceOf<"aggregation", AggregationDefinition>
-  | DifferenceOf<"budget", BudgetDefinition>;
+  | DifferenceOf<"budget", BudgetDefinition>
+  | DifferenceOf<"thinning", ThinningDefinition>;
 
 /** How a rule of one kind differs between two states. */
 export interface DifferenceOf<Kind extends RuleKind, Definition> {
@@ -40,8 +43,8 @@ export interface FieldDifference {
 
 /**
  * Lists the rules that differ between two states. They are matched by id where both have one, else
- * by name. A kind of rule that either state leaves out is not compared; but aggregation rules and
- * budgets that only the later one has are new.
+ * by name. A kind of rule that either state leaves out is not compared; but rules of other kinds
+ * than M3's that only the later one has are new.
  */
 export function diffRules(before: RuleDocument, after: RuleDocument): RuleDifference[] {
   return [
@@ -54,6 +57,7 @@ export function diffRules(before: RuleDocument, after: RuleDocument): RuleDiffer
       plainAggregationRule,
     ),
     ...diffKind("budget", before.budgets ?? [], after.budgets, plainBudget),
+    ...diffKind("thinning", before.thinningRules ?? [], after.thinningRules, plainThinning),
   ];
 }
 

@@ -6,6 +6,7 @@ const fields = new Map([
   ["mappingRules", "mappingRules"],
   ["rollupRules", "rollupRules"],
   ["budgets", "budgets"],
+  ["thinning", "thinningRules"],
 ] as const);
 
 /**
@@ -40,6 +41,9 @@ export function joinDocuments(documents: readonly ParsedRules[]): ParsedRules {
     }),
     ...(has("rollupRules") && { rollupRules: documents.flatMap((each) => each.rollupRules ?? []) }),
     ...(has("budgets") && { budgets: documents.flatMap((each) => each.budgets ?? []) }),
+    ...(has("thinningRules") && {
+      thinningRules: documents.flatMap((each) => each.thinningRules ?? []),
+    }),
     locate: (problems) => problems.flatMap(locate),
     ...(has("omissions") && { omissions: documents.flatMap((each) => each.omissions ?? []) }),
   };

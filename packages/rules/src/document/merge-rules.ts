@@ -249,6 +249,9 @@ function withoutNew(previous: RuleDocument, rules: RuleDocument): RuleDocument {
     ...(previous.budgets === undefined && (rules.budgets ?? []).length === 0
       ? {}
       : { budgets: rules.budgets ?? [] }),
+    ...(previous.thinningRules === undefined && (rules.thinningRules ?? []).length === 0
+      ? {}
+      : { thinningRules: rules.thinningRules ?? [] }),
   };
 }
 

@@ -9,6 +9,7 @@ import { omissionsOf } from "./omissions.ts";
 import { readMappingRule, readRollupRule } from "./read-rules.ts";
 import { type SyntaxProblem } from "./parse-yaml.ts";
 import { readTrees, type TreeDocument } from "./read-trees.ts";
+import { readThinning } from "./thinning.ts";
 import { type Tree } from "./tree.ts";
 
 /** A text that does not hold rules, with all that is wrong. */
@@ -144,11 +145,14 @@ function readDocument(tree: Tree, report: Report): RuleDocument {
   );
   const rollupRules = document.list("rollupRules", (rule, at) => readRollupRule(rule, at, report));
   const budgets = document.list("budgets", (budget, at) => readBudget(budget, at, report));
+  const thinningRules = document.list("thinning", (rule, at) => readThinning(rule, at, report));
+  const hasThinning = document.isGiven("thinning");
   const hasBudgets = document.isGiven("budgets");
   const hasMapping = document.isGiven("mappingRules");
   const hasRollup = document.isGiven("rollupRules");
   const hasAggregation = document.isGiven("rules");
-  if (tree instanceof Map && !hasMapping && !hasRollup && !hasAggregation && !hasBudgets) {
+  const hasAny = hasMapping || hasRollup || hasAggregation || hasBudgets || hasThinning;
+  if (tree instanceof Map && !hasAny) {
     report(
       "",
       'it has no rules: expected "rules", "mappingRules" or "rollupRules", if only an empty list' +
@@ -162,13 +166,14 @@ function readDocument(tree: Tree, report: Report): RuleDocument {
     ...(hasRollup ? { rollupRules } : {}),
     ...(hasAggregation ? { aggregationRules } : {}),
     ...(hasBudgets ? { budgets } : {}),
+    ...(hasThinning ? { thinningRules } : {}),
   };
 }
 
 /** Names the rule that a path lies in. */
 function ruleAt({ tree }: TreeDocument, path: string): string | undefined {
   const [, key, kind = "aggregation", index] =
-    /^(rules|(mapping|rollup|budget)(?:Rules|s))\[(\d+)\]/.exec(path) ?? [];
+    /^(rules|(mapping|rollup|budget|thinning)(?:Rules|s)?)\[(\d+)\]/.exec(path) ?? [];
   if (key === undefined || !(tree instanceof Map)) return undefined;
   const rules: unknown = tree.get(key);
   const rule: unknown = Array.isArray(rules) ? rules[Number(index)] : undefined;

@@ -9,6 +9,7 @@ import { plainAggregationRule } from "./aggregation-rule.ts";
 import { plainBudget } from "./budget.ts";
 import { type Plain, type PlainObject, type PlainOptions, withoutEmpty } from "./plain.ts";
 import { plainRuleOptions } from "./rule-options.ts";
+import { plainThinning } from "./thinning.ts";
 
 /** Turns rules into what a document holds, in the order in which people read it. */
 export function plainRules(rules: RuleDocument, options: PlainOptions = {}): PlainObject {
@@ -18,6 +19,7 @@ export function plainRules(rules: RuleDocument, options: PlainOptions = {}): Pla
     mappingRules: rules.mappingRules?.map((rule) => plainMappingRule(rule, options)),
     rollupRules: rules.rollupRules?.map((rule) => plainRollupRule(rule, options)),
     budgets: rules.budgets?.map((budget) => plainBudget(budget, options)),
+    thinning: rules.thinningRules?.map((rule) => plainThinning(rule, options)),
   });
 }
 

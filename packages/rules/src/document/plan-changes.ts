@@ -19,6 +19,7 @@ export function planChanges(current: RuleSet, document: RuleDocument): RuleChang
     // Each branch has another type.
     if (difference.kind === "mapping") return toChange(difference);
     if (difference.kind === "budget") return toChange(difference);
+    if (difference.kind === "thinning") return toChange(difference);
     return difference.kind === "rollup" ? toChange(difference) : toChange(difference);
   });
 }

@@ -20,7 +20,9 @@ import {
   type BudgetVersion,
   compileAggregations,
   compileBudgets,
+  compileThinning,
   compileVersions,
+  type ThinningVersion,
   type Version,
 } from "./version.ts";
 import { MatchWindow } from "./match-window.ts";
@@ -41,6 +43,8 @@ export class CompiledRules {
   readonly aggregations: AggregationIndex;
   /** The versions of budgets, of any time. */
   readonly budgets: readonly BudgetVersion[];
+  /** The versions of thinning rules, of any time. */
+  readonly thinning: readonly ThinningVersion[];
   /** Instants at which something may change, ascending. */
   readonly #cutovers: readonly number[];
   readonly #windows = new Map<number, MatchWindow>();
@@ -51,6 +55,7 @@ export class CompiledRules {
     this.versions = compileVersions(ruleSet);
     this.aggregations = new AggregationIndex(compileAggregations(ruleSet));
     this.budgets = compileBudgets(ruleSet);
+    this.thinning = compileThinning(ruleSet);
     const cutovers = new Set(this.versions.map(({ fromMillis }) => fromMillis));
     this.#cutovers = [...cutovers].toSorted((a, b) => a - b);
   }

@@ -1,6 +1,6 @@
 import { compareUtf8 } from "@quorate/encoding";
 import type { AggregationVersion } from "../aggregation/aggregation-index.ts";
-import { parseSelector, type SeriesSelector } from "../aggregation/series-selector.ts";
+import { parseSelector, SeriesSelector } from "../aggregation/series-selector.ts";
 import { versionsInForce } from "../change/in-force.ts";
 import { FilterError } from "../filter/filter-error.ts";
 import { parseFilter, type TagFilter } from "../filter/tag-filter.ts";
@@ -14,6 +14,7 @@ import type {
   RuleSet,
   RuleSnapshot,
   Tag,
+  ThinningSnapshot,
 } from "../model.ts";
 import { sortAggregationTypes } from "../text/aggregation-type.ts";
 import { defaultPipeline, type AppliedPipeline } from "./match-result.ts";
@@ -113,6 +114,37 @@ export function compileAggregations({
         kind: "aggregation",
         selector: parseSelector(span.snapshot.filter),
       })),
+  );
+}
+
+/** One version of a thinning rule, with the time in which it is in force. */
+export interface ThinningVersion {
+  readonly uuid: string;
+  readonly snapshot: ThinningSnapshot;
+  readonly selector: SeriesSelector;
+  /** All its exceptions as one selector. */
+  readonly exceptions: SeriesSelector;
+  readonly fromMillis: number;
+  readonly untilMillis: number;
+}
+
+/**
+ * Lists the versions of thinning rules that are ever in force.
+ * @throws {@link RuleTextError} for a bad selector.
+ */
+export function compileThinning({ thinningRules = [] }: RuleSet): readonly ThinningVersion[] {
+  return thinningRules.flatMap(({ uuid, snapshots }) =>
+    spansOf(uuid, snapshots)
+      .filter(({ snapshot }) => !snapshot.tombstoned)
+      .map((span) => {
+        const { filter, thinning } = span.snapshot;
+        const excepted = thinning.except.flatMap((text) => parseSelector(text).alternatives);
+        return {
+          ...span,
+          selector: parseSelector(filter),
+          exceptions: new SeriesSelector(excepted),
+        };
+      }),
   );
 }
 

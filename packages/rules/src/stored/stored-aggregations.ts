@@ -1,7 +1,7 @@
 /**
- * Aggregation rules, or budgets, with their history, as JSON. A stamp has the time of a change, its
- * cut-over and its author. A rule is its id and its versions, each the position of a stamp and the
- * rule as a file has it:
+ * Aggregation rules, budgets or thinning rules, with their history, as JSON. A stamp has the time
+ * of a change, its cut-over and its author. A rule is its id and its versions, each the position of
+ * a stamp and the rule as a file has it:
  *
  * ```text
  * {"of":"<id of the rule set>",
@@ -15,11 +15,13 @@ import type {
   AggregationDefinition,
   BudgetDefinition,
   RuleDefinition,
+  ThinningDefinition,
 } from "../change/rule-definition.ts";
 import { plainAggregationRule, readAggregationRule } from "../document/aggregation-rule.ts";
 import { plainBudget, readBudget } from "../document/budget.ts";
 import type { Report } from "../document/object-reader.ts";
 import type { PlainObject } from "../document/plain.ts";
+import { plainThinning, readThinning } from "../document/thinning.ts";
 import type { Tree } from "../document/tree.ts";
 import type { NamespaceSnapshot, Rule, RuleSet, RuleSnapshot } from "../model.ts";
 import { shorten } from "../problem.ts";
@@ -49,6 +51,17 @@ export const storedBudgets: StoredKind<BudgetDefinition> = {
   noun: "budget",
   plain: plainBudget,
   read: (tree, report) => readBudget(tree, "", report),
+};
+
+/** The stored spelling of thinning rules. */
+export const storedThinning: StoredKind<ThinningDefinition> = {
+  noun: "thinning rule",
+  plain: plainThinning,
+  read: (tree, report) => {
+    const definition = readThinning(tree, "", report);
+    if (definition.thinning.intervalMillis === 0) report("", "an interval of 0s");
+    return definition;
+  },
 };
 
 /**

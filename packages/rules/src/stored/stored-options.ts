@@ -14,8 +14,8 @@
  * versions with `gaps: keep-total` are named under `keepTotal`, because a release that does not
  * know a key of a rule skips the whole rule. Such a release keeps every total anyway.
  *
- * Budgets are under `budgets`, in the same form. A release that does not know that key uses the
- * rules, and refuses to change them.
+ * Budgets are under `budgets` and thinning rules under `thinning`, in the same form. A release that
+ * does not know such a key uses the other rules, and refuses to change them.
  */
 import { decodeUtf8 } from "@quorate/encoding";
 import { ObjectReader } from "../document/object-reader.ts";
@@ -35,6 +35,7 @@ import {
   readHistory,
   storedAggregations,
   storedBudgets,
+  storedThinning,
 } from "./stored-aggregations.ts";
 import { StoredFormError } from "./stored-form-error.ts";
 
@@ -51,14 +52,15 @@ export function encodeRuleOptions(ruleSet: RuleSet): Uint8Array | undefined {
   });
   const rules = plainHistory(storedAggregations, ruleSet.uuid, aggregationRules);
   const budgets = plainHistory(storedBudgets, ruleSet.uuid, ruleSet.budgets);
+  const thinning = plainHistory(storedThinning, ruleSet.uuid, ruleSet.thinningRules);
   const entries = [
     ...mappingRules.flatMap((rule) => [...namedVersions("mapping", rule)]),
     ...rollupRules.flatMap((rule) => [...namedVersions("rollup", rule)]),
   ]
     .map(([name, { options }]) => [name, plainRuleOptions(options)] as const)
     .filter(([, options]) => Object.keys(options).length > 0);
-  if (entries.length === 0 && (rules ?? budgets) === undefined) return undefined;
-  const root = { format, versions: Object.fromEntries(entries), rules, budgets };
+  if (entries.length === 0 && (rules ?? budgets ?? thinning) === undefined) return undefined;
+  const root = { format, versions: Object.fromEntries(entries), rules, budgets, thinning };
   return new TextEncoder().encode(
     JSON.stringify(keepTotal.length > 0 ? { ...root, keepTotal } : root),
   );
@@ -106,12 +108,14 @@ export function withRuleOptions(
         : snapshot,
   );
   const budgets = readHistory(storedBudgets, trees.budgets, ruleSet, deletion, unsupported);
+  const thinningRules = readHistory(storedThinning, trees.thinning, ruleSet, deletion, unsupported);
   return {
     ...ruleSet,
     mappingRules,
     rollupRules,
     ...(aggregationRules && { aggregationRules }),
     ...(budgets && { budgets }),
+    ...(thinningRules && { thinningRules }),
     ...(unsupported.size > 0 && { unsupported: [...unsupported] }),
   };
 }
@@ -147,6 +151,7 @@ function readRoot(
   entries: ReadonlyMap<string, Tree>;
   rules: Tree;
   budgets: Tree;
+  thinning: Tree;
   keepTotal: ReadonlySet<Tree>;
 } {
   const fail = (problem: string): never => {
@@ -164,7 +169,7 @@ function readRoot(
   const versions = root.take("versions");
   if (!(versions instanceof Map)) return fail('expected "versions" with keys and values');
   for (const key of tree instanceof Map ? tree.keys() : [])
-    if (!["format", "versions", "rules", "budgets", "keepTotal"].includes(key))
+    if (!["format", "versions", "rules", "budgets", "thinning", "keepTotal"].includes(key))
       unsupported.add(`"${shorten(key)}" beside the options`);
   const keepTotal = root.take("keepTotal") ?? [];
   if (!Array.isArray(keepTotal)) return fail('expected a list under "keepTotal"');
@@ -172,6 +177,7 @@ function readRoot(
     entries: versions,
     rules: root.take("rules"),
     budgets: root.take("budgets"),
+    thinning: root.take("thinning"),
     keepTotal: new Set<Tree>(keepTotal),
   };
 }

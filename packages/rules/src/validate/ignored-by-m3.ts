@@ -6,7 +6,7 @@ import { plainRuleOptions } from "../document/rule-options.ts";
 export function ignoredByM3(rules: RuleDocument): readonly string[] {
   return allRules(rules).flatMap(({ kind, rule }) => {
     const named = `${kind} rule "${rule.name}"`;
-    if (kind === "aggregation" || kind === "budget") return named;
+    if (kind !== "mapping" && kind !== "rollup") return named;
     const options = Object.keys(plainRuleOptions(rule.options));
     return options.length === 0 ? [] : `${options.join(" and ")} of ${named}`;
   });

@@ -14,10 +14,20 @@ import { checkFilter } from "./check-filter.ts";
 import { checkDrops, checkNewMetrics, checkResults, type Selecting } from "./check-overlaps.ts";
 import { checkPipeline } from "./check-pipeline.ts";
 import { checkAggregations, checkStoragePolicies } from "./check-policies.ts";
+import { checkThinning } from "./check-thinning.ts";
 import { OverlapSearch } from "./overlap-search.ts";
 import { type MatchedMetrics, RuleCheck } from "./rule-check.ts";
 import { mayOverlap, oneOf, setOfFilter, type SeriesSet } from "./series-set.ts";
 import { type ValidationSettings } from "./validation-settings.ts";
+
+/** The key under which a document lists the rules of each kind. */
+const documentKeys = {
+  aggregation: "rules",
+  mapping: "mappingRules",
+  rollup: "rollupRules",
+  budget: "budgets",
+  thinning: "thinning",
+} as const;
 
 /**
  * Checks rules, and reports every problem.
@@ -95,7 +105,7 @@ function checkEach(
     all: readonly Definition[] | undefined,
     checkOne: (rule: Definition, check: RuleCheck) => readonly SeriesSet[],
   ): readonly Selecting<Definition>[] => {
-    const key = kind === "aggregation" ? "rules" : kind === "budget" ? "budgets" : `${kind}Rules`;
+    const key = documentKeys[kind];
     const checked = (all ?? []).map((rule, order) => {
       const named = `${kind} rule "${shorten(rule.name)}"${place}`;
       return { rule, order, check: new RuleCheck(settings, `${key}[${order}]`, named, problems) };
@@ -105,6 +115,10 @@ function checkEach(
       checkOne(each.rule, each.check).map((set) => ({ ...each, set })),
     );
   };
+  checkKind("thinning", rules.thinningRules, (rule, check) => {
+    checkThinning(rule, rules, check);
+    return [];
+  });
   checkKind("budget", rules.budgets, (rule, check) => {
     checkBudget(rule, rules, check);
     return [];
