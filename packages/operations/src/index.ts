@@ -12,6 +12,7 @@ export {
   parseExpressions,
   readExpressions,
 } from "./advice/read-expressions.ts";
+export { readReceiver, receiverSight } from "./advice/receivers.ts";
 export { originName, type ReaderOrigin, refreshReaders } from "./advice/refresh-readers.ts";
 export { compileFiles, compileStored, type RuleSource } from "./advice/rule-source.ts";
 export { findReaders, suggest, type SuggestRequest } from "./advice/suggest.ts";

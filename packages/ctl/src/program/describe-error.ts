@@ -79,5 +79,6 @@ const flagAdvice: Readonly<Record<OperationRemedy, string>> = {
   credentials: ": user:password@ in the URL, --token-file or --tenant",
   aggregatedCredentials:
     ": user:password@ in the URL, --aggregated-token-file or --aggregated-tenant",
+  receiverCredentials: ": user:password@ in the URL, --receiver-token-file or --receiver-tenant",
   propagationDelay: ", or a shorter --propagation-delay if they are faster",
 };

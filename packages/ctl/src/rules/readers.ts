@@ -13,6 +13,7 @@ import {
   type ReaderOrigin,
   readExpressions,
   readGrafana,
+  readReceiver,
   refreshReaders,
   reinstateReader,
   type RemoteSource,
@@ -30,17 +31,22 @@ import { Failure } from "../program/failure.ts";
 import { formatTable } from "../program/table.ts";
 import { conflictRecords, conflictText, firstOf } from "./reader-conflicts.ts";
 import { type ChangeFlags, openRules } from "./rule-access.ts";
+import type { ReceiverValues } from "./sign-in-flags.ts";
 import {
   checkSourceUrl,
   prometheusOf,
   readToken,
   serverAt,
+  signedInAt,
   type SourceFlags,
 } from "./source-flags.ts";
 
 /** Flags that say where readers come from. */
 export interface ReaderFlags
-  extends ReachValues, Pick<SourceFlags, "prometheus" | "tenant" | "token-file"> {
+  extends
+    ReachValues,
+    Partial<ReceiverValues>,
+    Pick<SourceFlags, "prometheus" | "tenant" | "token-file"> {
   readonly expressions: readonly string[];
   readonly grafana?: string | undefined;
   readonly "grafana-token-file"?: string | undefined;
@@ -208,18 +214,24 @@ export async function readersOf(
     const warnings = fetched.expressions.length > 0 ? [] : ["The token sees no PromQL in Grafana."];
     parts.push({ ...fetched, warnings });
   }
+  const isGiven = parts.length + stored.sources.length > 0;
+  const receivers = await receiversOf(context, flags);
+  for (const receiver of receivers) parts.push(await readReceiver(receiver));
   const { prometheus: url, tenant } = flags;
   if (url !== undefined) checkSourceUrl("prometheus", url, 9090);
   const live = url === undefined ? undefined : { url, tenant, signal: context.signal };
   const given = new Set(originsFrom(flags, grafana, live).map(originName));
   // The rules of `--prometheus` are loaded later, in place of the stored ones.
   const sources = stored.sources.filter(({ name }) => !given.has(name));
-  const found = foundOf({ ...stored, sources }, ...parts);
+  const found = {
+    ...foundOf({ ...stored, sources }, ...parts),
+    receivers: parts.flatMap((part) => part.receivers ?? []),
+  };
   const ages = sources.map(
     ({ name, expressions, readMillis }) =>
       `Stored readers: ${counted(expressions.length, "expression")} of ${name}, read ${ageText(context, readMillis)}.`,
   );
-  return { found: parts.length + stored.sources.length === 0 ? undefined : found, ages };
+  return { found: isGiven || receivers.length > 0 ? found : undefined, ages };
 }
 
 /**
@@ -262,6 +274,11 @@ function originsFrom(
     ...(ruler ? [{ kind: "rules" as const, server: ruler }] : []),
     ...expressions.map((path) => ({ kind: "files" as const, path })),
   ];
+}
+
+async function receiversOf(context: Context, flags: ReaderFlags): Promise<readonly RemoteSource[]> {
+  const { receiver: urls = [] } = flags;
+  return await Promise.all(urls.map((url) => signedInAt(context, flags, "receiver", url)));
 }
 
 async function grafanaOf(context: Context, flags: ReaderFlags): Promise<RemoteSource | undefined> {

@@ -15,6 +15,7 @@ import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
 import { nameOf, readText } from "../program/text-file.ts";
 import { tlsOf } from "../program/tls.ts";
+import { signInOf, type SignInValues } from "./sign-in-flags.ts";
 
 /** Flags that say where series come from. */
 export interface SourceFlags extends ReachValues {
@@ -93,6 +94,31 @@ export async function prometheusOf(
   }
   if (url === undefined) return undefined;
   return { ...(await serverAt(context, flags, url, true)), tenant, token };
+}
+
+/**
+ * A server at which the flags with a prefix sign in, such as `--receiver-token-file`.
+ *
+ * @throws {@link Failure} for wrong flags.
+ */
+export async function signedInAt<Prefix extends "receiver" | "aggregated">(
+  context: Context,
+  flags: ReachValues & Partial<SignInValues<Prefix>>,
+  prefix: Prefix,
+  url: string,
+): Promise<RemoteSource> {
+  checkSourceUrl(prefix, url, 9090);
+  const { signing, tenant, ...file } = signInOf<Prefix>(flags, prefix);
+  const [{ sigv4, oauth2 }] = toReachAndRest(signing);
+  const token = await readToken(context, file);
+  if ((sigv4 ?? oauth2) !== undefined && (token !== undefined || new URL(url).username !== "")) {
+    throw new Failure(
+      "badArguments",
+      `The flags of SigV4 and OAuth 2 sign in at --${prefix}: expected no user in its URL, and no --${prefix}-token-file`,
+    );
+  }
+  const server = await serverAt(context, { ...flags, ...signing }, url, true);
+  return { ...server, tenant, token, remedy: `${prefix}Credentials` };
 }
 
 /**

@@ -7,7 +7,7 @@ import { ExpressionFinder } from "@quorate/rule-tools";
 import { OperationError } from "../io/operation-error.ts";
 import { request } from "../io/http-request.ts";
 import { listOf } from "../series/prometheus-forms.ts";
-import { type RemoteSource, requestTo } from "../series/remote-source.ts";
+import { publicUrl, type RemoteSource, requestTo } from "../series/remote-source.ts";
 import { type FoundExpressions, type MayLack, unfetchedError } from "./read-expressions.ts";
 
 const timeoutMillis = 60_000;
@@ -115,12 +115,6 @@ async function ruleGroupsOf(source: RemoteSource): Promise<readonly unknown[]> {
   const folders = Object.values(toFields(await get(source, path)));
   if (folders.every(Array.isArray)) return folders;
   throw failure(source, path, "the response has no rule groups");
-}
-
-/** A base URL without the parts that can hold credentials. */
-export function publicUrl(url: string): string {
-  const { origin, pathname } = new URL(url);
-  return origin + pathname.replace(/\/$/, "");
 }
 
 /** The items of all pages, by uid. */

@@ -9,7 +9,7 @@ import type { FoundExpressions } from "./read-expressions.ts";
 /**
  * Each rule otherwise comes with all its active alerts, of which there may be one for each series.
  */
-const withoutAlerts = [["exclude_alerts", "true"]] as const;
+export const withoutAlerts = [["exclude_alerts", "true"]] as const;
 
 /**
  * The `rule_query_offset` of a Prometheus, in milliseconds; 0 without a source, or if it has none.
@@ -63,13 +63,14 @@ export async function readRuler(
   name: string,
 ): Promise<readonly PlacedExpression[]> {
   const response = await ask(source, "rules", withoutAlerts);
-  return expressionsOf(response, name, []);
+  return expressionsOf(response, name);
 }
 
-function expressionsOf(
+/** The expressions in a response of `api/v1/rules`. @param given - As for {@link loadedRules}. */
+export function expressionsOf(
   { data }: ReturnType<typeof toFields>,
   file: string,
-  given: readonly PlacedExpression[],
+  given: readonly PlacedExpression[] = [],
 ): readonly PlacedExpression[] {
   const twins = new Map(
     given.flatMap(({ place, rule }) =>

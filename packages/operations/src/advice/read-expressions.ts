@@ -9,6 +9,7 @@ import { reasonOf } from "../io/files.ts";
 import type { ReaderTiming } from "../readers/timing.ts";
 import { fileSource, type TextSource } from "../series/read-series.ts";
 import { isQueryLog, LoggedQueries } from "./query-log.ts";
+import type { Receiver } from "./receivers.ts";
 
 /** The PromQL expressions in a set of dashboards, rule files and query logs. */
 export interface FoundExpressions {
@@ -23,6 +24,10 @@ export interface FoundExpressions {
   readonly setAside?: readonly string[] | undefined;
   /** The settings that are stored with the readers. */
   readonly timing?: ReaderTiming | undefined;
+  /** The stores that were asked for their rules. */
+  readonly receivers?: readonly Receiver[] | undefined;
+  /** The URLs of known aggregators, which have no readers of their own. */
+  readonly aggregators?: readonly string[] | undefined;
 }
 
 /**

@@ -3,8 +3,8 @@ import type { RuleStore } from "@quorate/rule-store";
 import { loggedPlace } from "@quorate/rule-tools";
 import { OperationError } from "../io/operation-error.ts";
 import { type ReaderSource, saveReaders } from "../readers/stored-readers.ts";
-import type { RemoteSource } from "../series/remote-source.ts";
-import { publicUrl, readGrafana } from "./grafana.ts";
+import { publicUrl, type RemoteSource } from "../series/remote-source.ts";
+import { readGrafana } from "./grafana.ts";
 import { readRuler } from "./loaded-rules.ts";
 import { type FoundExpressions, type MayLack, readExpressions } from "./read-expressions.ts";
 

@@ -12,7 +12,11 @@ export type OperationErrorCode =
   | "io";
 
 /** Arguments that an {@link OperationError} can point to. */
-export type OperationRemedy = "credentials" | "aggregatedCredentials" | "propagationDelay";
+export type OperationRemedy =
+  | "credentials"
+  | "aggregatedCredentials"
+  | "receiverCredentials"
+  | "propagationDelay";
 
 /**
  * An expected failure of an operation. Errors of the client and the rule store keep their own

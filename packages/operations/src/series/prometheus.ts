@@ -168,10 +168,15 @@ export async function externalLabelsOf(source: RemoteSource): Promise<readonly T
  * servers.
  */
 export async function globalSettingsOf(source: RemoteSource): Promise<Fields> {
+  return toFields((await settingsOf(source))["global"]);
+}
+
+/** Prometheus' configuration, with strings as values. Empty for other servers. */
+export async function settingsOf(source: RemoteSource): Promise<Fields> {
   const { yaml } = await statusOf(source, "config");
-  const settings =
-    typeof yaml === "string" ? parseDocument(yaml, { schema: "failsafe" }).toJS() : {};
-  return toFields(toFields(settings)["global"]);
+  return typeof yaml === "string"
+    ? toFields(parseDocument(yaml, { schema: "failsafe" }).toJS())
+    : {};
 }
 
 /** The data of a page of Prometheus' status. Empty if the server does not show that page. */

@@ -27,6 +27,12 @@ export interface RemoteSource {
   readonly onProgress?: ((line: string) => void) | undefined;
 }
 
+/** A base URL without the parts that can hold credentials. */
+export function publicUrl(url: string): string {
+  const { origin, pathname } = new URL(url);
+  return origin + pathname.replace(/\/$/, "");
+}
+
 /**
  * A request for a path below the address of a source. It is retried, unless it has a ticket, which
  * works once. A request to the API of Prometheus is not sent again once it has timed out.
