@@ -65,3 +65,4 @@ export {
   ruleKeyOf,
   withChoices,
 } from "./verify/query-text.ts";
+export { storedNamesOf } from "./stored-names.ts";
