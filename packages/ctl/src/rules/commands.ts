@@ -316,9 +316,9 @@ export const rulesCommands: Group<Context> = {
           placeholder: "WHAT",
           help: "metrics that nothing reads: keep (default), aggregate over pods and instances, or drop",
         }),
-        relabel: choice(["prometheus", "operator"], {
+        relabel: choice(["prometheus", "operator", "vmagent", "alloy"], {
           placeholder: "FOR",
-          help: "print only drops, as write_relabel_configs for prometheus or its operator; uses no store",
+          help: "print only drops, as relabeling for prometheus, its operator, vmagent or alloy; uses no store",
         }),
         keep: texts({
           placeholder: "LABEL",

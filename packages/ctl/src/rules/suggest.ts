@@ -7,7 +7,7 @@ import {
   type SuggestRequest,
 } from "@quorate/operations";
 import { CommandLineError } from "@quorate/program";
-import { formatAdvice } from "@quorate/rule-tools";
+import { formatAdvice, type Spelling } from "@quorate/rule-tools";
 import { aggregateLimits, plainAggregationRule } from "@quorate/rules";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
@@ -21,7 +21,7 @@ import { suggestDrops } from "./suggest-drops.ts";
 export interface SuggestFlags extends SourceFlags, ReaderFlags, Omit<SettingFlags, "aggregator"> {
   readonly "ignore-stored": boolean;
   readonly unread: "keep" | "aggregate" | "drop" | undefined;
-  readonly relabel?: "prometheus" | "operator" | undefined;
+  readonly relabel?: Spelling | undefined;
   readonly keep: readonly string[];
   readonly "min-saving": number | undefined;
   readonly interval: number | undefined;
