@@ -15,6 +15,7 @@ import {
   listenTlsSettings,
 } from "@quorate/program";
 import type { Context } from "../program/context.ts";
+import { setAsideFlag } from "./set-aside-flag.ts";
 
 const namespace = text({
   short: "n",
@@ -312,6 +313,7 @@ export const rulesCommands: Group<Context> = {
           help: "dashboards, rule files and query logs whose values must stay; can be repeated",
         }),
         ...grafana,
+        ...setAsideFlag,
         unread: choice(["keep", "aggregate", "drop"], {
           placeholder: "WHAT",
           help: "metrics that nothing reads: keep (default), aggregate over pods and instances, or drop",
@@ -369,6 +371,7 @@ export const rulesCommands: Group<Context> = {
           help: "dashboards, alerts, recording rules and query logs to check",
         }),
         ...grafana,
+        ...setAsideFlag,
         "scrape-interval": duration({
           range: ["1ms", "1h"],
           help: "scrape interval set in Grafana's data source; used for $__rate_interval (default 15s)",
@@ -403,6 +406,7 @@ export const rulesCommands: Group<Context> = {
           help: "dashboards, rule files and query logs to run; can be repeated",
         }),
         ...grafana,
+        ...setAsideFlag,
         stored: toggle({ help: "also run the stored readers, and skip those that are set aside" }),
         file: text({
           short: "f",

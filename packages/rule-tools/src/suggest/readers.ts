@@ -1,6 +1,6 @@
 import type { DelayCheck } from "../delay/delay-check.ts";
 import type { PlacedExpression } from "../expressions/find-expressions.ts";
-import { Policy, type Waiver, waiverOfWhole } from "../expressions/policy.ts";
+import { isExempt, Policy, type Waiver, waiverOfWhole } from "../expressions/policy.ts";
 import {
   admitsName,
   type Analysis,
@@ -37,6 +37,9 @@ export class Readers {
   readonly delayCheck: DelayCheck;
   /** The selectors of all distinct expressions, with and without a waiver. */
   readonly all: Reader[] = [];
+  /** All texts that cannot be parsed, with and without a waiver. */
+  readonly unparsed: PlacedExpression[] = [];
+  readonly #copies = new Map<PlacedExpression, readonly PlacedExpression[]>();
   readonly #byName = new Map<string, Reader[]>();
   readonly #others: Reader[] = [];
   /** What cannot be parsed, and may prevent a rule for the metrics among its words. */
@@ -45,29 +48,33 @@ export class Readers {
   constructor(expressions: readonly PlacedExpression[]) {
     const policy = new Policy(expressions);
     const analyses = new Map<string, Analysis>();
-    const seen = new Set<string>();
-    const unreadable: UnreadableExpression[] = [];
+    const seen = new Map<string, PlacedExpression[]>();
+    const unreadable = new Map<string, UnreadableExpression>();
     for (const expression of expressions) {
       const { text, timing, rule, isFragment } = expression;
       const waiver = waiverOfWhole(expression);
       const key = JSON.stringify([text, timing]);
       const seenKey = `${waiver} ${rule?.kind} ${key}`;
-      if (seen.has(seenKey)) continue;
-      seen.add(seenKey);
       const place = placeOf(expression);
+      if (waiver === "scraper" && rule?.kind === "record")
+        this.#keepRecorded(rule.name, expression);
+      const copies = seen.getOrInsert(seenKey, []);
+      if (copies.push(expression) > 1) continue;
+      this.#copies.set(expression, copies);
       const known = analyses.get(key);
       const analysis = isFragment ? undefined : (known ?? analyzeExpression(text, timing));
       if (analysis !== undefined) analyses.set(key, analysis);
       if (analysis === undefined || "problem" in analysis) {
+        this.unparsed.push(expression);
         if (waiver === undefined) this.#unparsed.push({ place, words: wordsOf(text) });
-        if (analysis && !known && waiver !== "set-aside")
-          unreadable.push({ place, text, ...analysis, ...(waiver && { isLoggedOnce: true }) });
+        if (analysis && !isExempt(expression) && !unreadable.has(key))
+          unreadable.set(key, { place, text, ...analysis, ...(waiver && { isLoggedOnce: true }) });
         continue;
       }
       for (const use of analysis.uses)
         this.#add({ use, place, expression, waiver: policy.waiverOf(expression, use) });
     }
-    this.unreadable = unreadable;
+    this.unreadable = [...unreadable.values()];
     this.delayCheck = policy.delayCheck;
     this.count = [...analyses.values()].filter((each) => "uses" in each).length;
   }
@@ -91,6 +98,19 @@ export class Readers {
    */
   mentioning(name: string): readonly string[] {
     return this.#unparsed.flatMap(({ place, words }) => (mentions(words, name) ? place : []));
+  }
+
+  /** Returns an expression and all equal ones in other places, for which it stands here. */
+  copiesOf(expression: PlacedExpression): readonly PlacedExpression[] {
+    return this.#copies.get(expression) ?? [expression];
+  }
+
+  /** What the scraper records is sent as it is, because the receiver may lose its inputs. */
+  #keepRecorded(name: string, rule: PlacedExpression): void {
+    const expression = { ...rule, text: `{__name__=${JSON.stringify(name)}}` };
+    const analysis = analyzeExpression(expression.text);
+    for (const use of "uses" in analysis ? analysis.uses : [])
+      this.#add({ use, place: placeOf(rule), expression });
   }
 
   #accepting(name: string): readonly Reader[] {
