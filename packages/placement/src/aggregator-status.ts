@@ -1,5 +1,6 @@
 import type { ProgramReport } from "@quorate/client";
 import type { MatcherStatus } from "@quorate/rule-store";
+import type { Savings } from "./savings.ts";
 import type { Explosion } from "./series-counts.ts";
 
 /**
@@ -51,10 +52,12 @@ export interface AggregatorStatus {
   };
   readonly layout?: LayoutStatus;
   readonly windows?: readonly WindowStatus[] | undefined;
-  /** Number of input series that the instance tracks. */
+  /** Number of input series in memory, those that have stopped included. */
   readonly series?: number | undefined;
-  /** Number of output series. */
+  /** Number of output series in memory, those that have stopped included. */
   readonly outputs?: number;
+  /** The series that rules take and make at present. Only the leader has it. */
+  readonly savings?: Savings | undefined;
   readonly capacity?: CapacityStatus | undefined;
   /** The series that rules match, but do not aggregate. Only the leader has it. */
   readonly passed?: readonly PassedStatus[] | undefined;

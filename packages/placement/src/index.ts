@@ -9,6 +9,7 @@ export type {
   PoolStatus,
   ReceiverStatus,
 } from "./aggregator-status.ts";
+export { otherRules, type RuleSaving, type SavingPoint, type Savings } from "./savings.ts";
 export {
   addInstances,
   createPlacement,

@@ -12,6 +12,15 @@ export function redactStatus(status: AggregatorStatus, hidden: string): Aggregat
     windowsWaitFor: status.windowsWaitFor && hidden,
     lateSenders: status.lateSenders?.map((each) => ({ ...each, sender: hidden })),
     passed: status.passed?.map((each) => ({ ...each, rule: hidden, metrics: [] })),
+    savings: status.savings && {
+      ...status.savings,
+      rules: status.savings.rules.map((each, at) => ({
+        ...each,
+        // Readers add up the figures of one name.
+        rule: `${hidden} ${at + 1}`,
+        lostTo: each.lostTo.map(() => hidden),
+      })),
+    },
     budgets: status.budgets?.map(({ pool, exceeded, ...rest }) => ({
       ...rest,
       budget: hidden,
