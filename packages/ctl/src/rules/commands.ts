@@ -16,6 +16,7 @@ import {
 } from "@quorate/program";
 import type { Context } from "../program/context.ts";
 import { setAsideFlag } from "./set-aside-flag.ts";
+import { receiverFlags } from "./sign-in-flags.ts";
 
 const namespace = text({
   short: "n",
@@ -313,6 +314,7 @@ export const rulesCommands: Group<Context> = {
           help: "dashboards, rule files and query logs whose values must stay; can be repeated",
         }),
         ...grafana,
+        ...receiverFlags,
         ...setAsideFlag,
         unread: choice(["keep", "aggregate", "drop"], {
           placeholder: "WHAT",
@@ -371,6 +373,7 @@ export const rulesCommands: Group<Context> = {
           help: "dashboards, alerts, recording rules and query logs to check",
         }),
         ...grafana,
+        ...receiverFlags,
         ...setAsideFlag,
         "scrape-interval": duration({
           range: ["1ms", "1h"],
@@ -473,6 +476,7 @@ export const rulesCommands: Group<Context> = {
           ],
           flags: {
             ...grafana,
+            ...receiverFlags,
             prometheus: text({
               placeholder: "URL",
               help: "read the rules of this Prometheus, vmalert, or ruler of Mimir or Thanos",

@@ -39,6 +39,8 @@ export async function suggest(context: Context, flags: SuggestFlags): Promise<vo
   const stored = await readStored(context, flags);
   const { found, ages } = await expressionsOf(context, flags);
   const readers = await findReaders(found, sources.prometheus);
+  const { unseen = [] } = readers;
+  for (const line of unseen) output.note(`Warning: ${line}`);
   if (found !== undefined && readers.readers.count === 0) {
     const places = [...flags.expressions, ...(flags.grafana === undefined ? [] : ["Grafana"])];
     const problems = readers.warnings.flatMap(({ kind, message }) =>
@@ -68,10 +70,11 @@ export async function suggest(context: Context, flags: SuggestFlags): Promise<vo
       ...blocker,
       rewrite: rewrite && { ...rewrite, rule: rewrite.rule && plainAggregationRule(rewrite.rule) },
     }));
-    await output.print({ ...advice, warnings, suggestions, blockers }, String);
+    await output.print({ unseen, ...advice, warnings, suggestions, blockers }, String);
   } else {
     output.write(
       formatAdvice(advice, [
+        ...unseen.map((each) => `WARNING: ${each}`),
         summary,
         ...remarks,
         ...warnings.map((each) => `WARNING: ${each}`),

@@ -23,6 +23,7 @@ import type { AggregatorSettings } from "./aggregator-settings.ts";
 import { firstOf } from "../text/listed.ts";
 import { loadedQueryOffset, loadedRules } from "./loaded-rules.ts";
 import type { FoundExpressions } from "./read-expressions.ts";
+import { receiverSight } from "./receivers.ts";
 import { compileStored } from "./rule-source.ts";
 
 /** A reason to trust the suggestions less. */
@@ -44,6 +45,8 @@ export interface KnownReaders {
   readonly lacksRules?: boolean;
   /** The files, URLs and servers that the expressions come from. */
   readonly origins?: readonly string[];
+  /** A sentence for each receiver whose rules were not seen. A report begins with these. */
+  readonly unseen?: readonly string[];
   readonly warnings: readonly SuggestWarning[];
 }
 
@@ -102,7 +105,10 @@ export async function findReaders(
   } = found ?? {};
   // A query log repeats the expressions of rules without their names, so it goes last.
   const ruler = await loadedRules(prometheus, expressions);
-  const loaded = withSetAside(ruler.expressions, found?.setAside);
+  const { isComplete, unseen } = await receiverSight(prometheus, found);
+  const loaded = withSetAside(ruler.expressions, found?.setAside).map((each) =>
+    isComplete ? { ...each, isScraperOnly: true } : each,
+  );
   const readers = new Readers(
     [...expressions, ...loaded].sort(
       (one, other) => Number(one.place === loggedPlace) - Number(other.place === loggedPlace),
@@ -127,7 +133,7 @@ export async function findReaders(
     ...[...ruler.warnings, ...empty].map((message) => warning("no-expressions", message)),
   ];
   const origins = [...new Set([...loaded, ...expressions].map(({ file }) => file))];
-  return { readers, warnings, origins, lacksRules: ruler.problems.length > 0 };
+  return { readers, warnings, origins, unseen, lacksRules: ruler.problems.length > 0 };
 }
 
 /** Reads the series and suggests rules, ordered by the series that they save. */
@@ -161,6 +167,7 @@ export async function suggest(request: SuggestRequest): Promise<Suggestions> {
     if (rule !== undefined) covered.set(metric.name, rule);
   });
   const { count, types, externalLabels, gaps } = found;
+  readers.addStoredNames(table, types);
   const input = {
     table,
     types,

@@ -9,6 +9,10 @@ import {
   type Use,
 } from "../expressions/uses.ts";
 import { mentions, wordsOf } from "../expressions/words.ts";
+import type { FamilyTypes } from "../family-types.ts";
+import { storedNamesOf } from "../stored-names.ts";
+import { familiesOf } from "./families.ts";
+import type { SeriesTable } from "./series-table.ts";
 
 /** One selector in a dashboard, alert or query, which reads some metrics. */
 export interface Reader {
@@ -103,6 +107,28 @@ export class Readers {
   /** Returns an expression and all equal ones in other places, for which it stands here. */
   copiesOf(expression: PlacedExpression): readonly PlacedExpression[] {
     return this.#copies.get(expression) ?? [expression];
+  }
+
+  /** Lets whoever reads a native histogram under a store's name for it keep that as it is. */
+  addStoredNames(table: SeriesTable, types: FamilyTypes): void {
+    for (const { name, role } of familiesOf(table, types)) {
+      if (role !== "native-histogram" && role !== "gauge-histogram") continue;
+      const own = new Set(this.#accepting(name).map(({ expression }) => expression));
+      const others = storedNamesOf(name).filter((each) => !table.metrics.has(each));
+      const renamed = new Set([
+        ...others.flatMap((each) => this.#accepting(each)).map(({ expression }) => expression),
+        ...this.unparsed.filter(({ text }) => others.some((each) => mentions(wordsOf(text), each))),
+      ]);
+      const analysis = analyzeExpression(`{__name__=${JSON.stringify(name)}}`);
+      for (const expression of renamed.difference(own)) {
+        const reader = {
+          place: placeOf(expression),
+          expression,
+          waiver: waiverOfWhole(expression),
+        };
+        for (const use of "uses" in analysis ? analysis.uses : []) this.#add({ ...reader, use });
+      }
+    }
   }
 
   /** What the scraper records is sent as it is, because the receiver may lose its inputs. */
