@@ -52,7 +52,7 @@ function costText(readers: readonly CostlyReader[]): string {
   });
   return `\n${comment([
     "These readers cost the most saving. A series is saved only if no reader needs it.",
-    "To stop counting one: quoratectl rules readers set-aside NAME --reason TEXT",
+    "To stop counting one, add --set-aside NAME. For good: quoratectl rules readers set-aside NAME --reason TEXT",
     ...lines,
   ])}`;
 }

@@ -75,7 +75,7 @@ export const prometheusMetric: RegExp = /^(?:up|scrape_\w+|ALERTS\w*)$/;
 /**
  * Matches the metrics by which exporters say whether their target works. They are never dropped.
  */
-const healthMetric = /^(?:\w+_up|probe_success)$/;
+export const healthMetric: RegExp = /^(?:\w+_up|probe_success)$/;
 
 const fewerBuckets =
   "Only the buckets that no threshold reads are dropped. A later histogram_quantile() would be coarser.";
