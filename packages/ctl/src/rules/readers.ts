@@ -51,6 +51,7 @@ export interface ReaderFlags
   readonly grafana?: string | undefined;
   readonly "grafana-token-file"?: string | undefined;
   readonly "ignore-unreadable"?: boolean;
+  readonly "set-aside"?: readonly string[];
   readonly environment: string | undefined;
 }
 
@@ -205,7 +206,11 @@ export async function readersOf(
   flags: ReaderFlags & { readonly "ignore-stored"?: boolean },
 ): Promise<{ readonly found: FoundExpressions | undefined; readonly ages: readonly string[] }> {
   const grafana = await grafanaOf(context, flags);
-  const stored = flags["ignore-stored"] ? noReaders : await storedReaders(context, flags);
+  const kept = flags["ignore-stored"] ? noReaders : await storedReaders(context, flags);
+  const forThisRun = (flags["set-aside"] ?? []).map((name) => {
+    return { name: redactUrls(name.trim()), reason: "", author: "", atMillis: 0 };
+  });
+  const stored = { ...kept, setAside: [...kept.setAside, ...forThisRun] };
   const mayLackFile = mayLack(stored, flags["ignore-unreadable"]);
   const parts =
     flags.expressions.length > 0 ? [await readExpressions(flags.expressions, mayLackFile)] : [];
