@@ -131,7 +131,7 @@ describe("readPrometheus", () => {
     const paths = [
       "query?query=vector(1)",
       "metadata",
-      "label/__name__/values?start=400",
+      "label/__name__/values?start=400&end=4000",
       "status/config",
       "status/tsdb",
       'query?query=# quoratectl lists series\n{__name__="keys_total", job="a"}&time=4000',

@@ -53,8 +53,9 @@ export async function readPrometheus(
   for (const [family, entries] of Object.entries(metadata))
     for (const entry of Array.isArray(entries) ? entries : [])
       series.types.declare(family, String(toFields(entry)["type"]));
-  const start = String(seconds - recentSeconds);
-  const listed = await ask(source, "label/__name__/values", [["start", start]]);
+  // A server may warn of a missing `end`, and a warning could mean that the list is partial.
+  const bounds = { start: String(seconds - recentSeconds), end: String(seconds) };
+  const listed = await ask(source, "label/__name__/values", Object.entries(bounds));
   const names = Array.isArray(listed["data"]) ? listed["data"].map(String) : [];
   const external = await externalLabelsOf(source);
   series.externalLabels = external.map(({ name }) => name);
@@ -73,7 +74,7 @@ export async function readPrometheus(
   const queue = names.values();
   let failures = 0;
   const readMetric = async (name: string): Promise<void> => {
-    const selection = Object.entries({ "match[]": selectorOfName(name, []), start });
+    const selection = Object.entries({ "match[]": selectorOfName(name, []), ...bounds });
     const list = async (path: string): Promise<readonly string[]> =>
       listOf((await ask(shared, path, selection))["data"]).map(String);
     const count = large.get(name);
