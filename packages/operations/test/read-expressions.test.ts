@@ -104,3 +104,19 @@ test("every logged request that selects series becomes a query, which counts if 
     ],
   );
 });
+
+test("the log of a container with Prometheus 3 has its own lines among the queries", async () => {
+  const time = "2026-01-31T12:00:00.000Z";
+  const own = `time=${time} level=INFO source=main.go:1 msg="Server is ready"`;
+  const json = JSON.stringify({ time, level: "INFO", source: "head.go:2", msg: "Head GC" });
+  const entry = JSON.stringify({ time, msg: "promql query logged", params: { query: "sum(a)" } });
+  const prefixes = ["", `${time} `, `${time} stderr F `, "prometheus-1  | ", "[pod/p-0/main] "];
+  const logs = prefixes.map((prefix) => [own, json, entry, own].map((line) => prefix + line));
+  const parts = [`${time} stdout P ${entry.slice(0, 50)}`, `${time} stdout F ${entry.slice(50)}`];
+  logs.push([own, own, ...parts.toSpliced(1, 0, `${time} stderr F ${own}`), own]);
+  for (const lines of logs) {
+    const text = lines.join("\n");
+    const { expressions, problems } = await parseExpressions([{ name: "container.log", text }]);
+    assert.deepEqual([expressions.map((each) => each.text), problems], [["sum(a)"], []], text);
+  }
+});

@@ -23,6 +23,12 @@ const maxKinds = 4;
 const quoted = /"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|`[^`]*`/.source;
 const logfmtField = /(?:^|\s)([^\s=]+)=("[^"\\]*(?:\\.[^"\\]*)*"|\S*)/g;
 
+/** What a container runtime, `docker compose logs` and `kubectl logs` put before a line. */
+const containerPrefix =
+  /^(?:[\w.-]+ +\| |\[pod\/\S+\] )?(?:\d{4}-\d\d-\d\dT\S+ (?:std(?:out|err) [FP] )?)?/;
+/** A runtime stores a line of over 16 KiB in parts, and marks all but the last with `P`. */
+const runtimePart = /^\S+ (std(?:out|err)) ([FP]) (.*)/s;
+
 interface Counted {
   readonly first: PlacedExpression;
   /** The kinds of log entry that had the query. */
@@ -74,8 +80,13 @@ export class LoggedQueries {
     let lastWrong = 0;
     let wrongCount = 0;
     let queryCount = 0;
-    for await (const record of createInterface({ input, crlfDelay: Infinity })) {
+    const begun = new Map<string, string>();
+    for await (const stored of createInterface({ input, crlfDelay: Infinity })) {
       line += 1;
+      const [, stream = "", mark, part = stored] = runtimePart.exec(stored) ?? [];
+      const record = (begun.get(stream) ?? "") + part;
+      begun.set(stream, mark === "P" ? record : "");
+      if (mark === "P") continue;
       const entry = entryOf(record);
       if (entry === undefined && record.trim() !== "") {
         firstWrong = firstWrong || line;
@@ -128,7 +139,8 @@ function entryOf(
   const { query } = toFields(fields["params"]);
   if (typeof query === "string")
     return { kind: String(toFields(fields["httpRequest"])["path"]), queries: query ? [query] : [] };
-  const { ts, caller, msg, path, status_code: status } = fields;
+  // Prometheus 3 writes `time` and `source`, into the same stream if it runs in a container.
+  const { time, source, ts = time, caller = source, msg, path, status_code: status } = fields;
   const given = Object.entries(fields).filter(([name]) => selectingParameter.test(name));
   // A log store may have taken the time and the caller out of a line.
   const isOfFrontend = given.length > 0 && msg !== undefined;
@@ -186,7 +198,7 @@ function shapeOf(query: string): string {
  * cut off is null.
  */
 function fieldsOf(stored: string): ReturnType<typeof toFields> {
-  const line = stored.replace(/^\S+ std(?:out|err) [FP] /, "");
+  const line = stored.replace(containerPrefix, "");
   if (line.trimStart().startsWith("{")) {
     const fields = parseFields(line);
     return typeof fields["log"] === "string" ? fieldsOf(fields["log"]) : fields;
