@@ -12,6 +12,7 @@ export {
   parseExpressions,
   readExpressions,
 } from "./advice/read-expressions.ts";
+export { readQueryCounts } from "./advice/query-counts.ts";
 export { readReceiver, receiverSight } from "./advice/receivers.ts";
 export { originName, type ReaderOrigin, refreshReaders } from "./advice/refresh-readers.ts";
 export { compileFiles, compileStored, type RuleSource } from "./advice/rule-source.ts";

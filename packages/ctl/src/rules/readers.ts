@@ -2,6 +2,7 @@
 import { ServerError } from "@quorate/client";
 import {
   counted,
+  findInstances,
   forgetReaders,
   formatInstant,
   type FoundExpressions,
@@ -13,6 +14,7 @@ import {
   type ReaderOrigin,
   readExpressions,
   readGrafana,
+  readQueryCounts,
   readReceiver,
   refreshReaders,
   reinstateReader,
@@ -31,7 +33,7 @@ import { Failure } from "../program/failure.ts";
 import { formatTable } from "../program/table.ts";
 import { conflictRecords, conflictText, firstOf } from "./reader-conflicts.ts";
 import { type ChangeFlags, openRules } from "./rule-access.ts";
-import type { ReceiverValues } from "./sign-in-flags.ts";
+import { type ReceiverValues, signInOf } from "./sign-in-flags.ts";
 import {
   checkSourceUrl,
   prometheusOf,
@@ -55,6 +57,13 @@ export interface ReaderFlags
   readonly environment: string | undefined;
 }
 
+/** The flags of a command that checks readers. */
+interface GivenReaderFlags extends ReaderFlags {
+  readonly "ignore-stored"?: boolean;
+  readonly aggregator?: string | undefined;
+  readonly prefix?: string | undefined;
+}
+
 /** Flags of `quoratectl rules readers refresh`. The durations are in milliseconds. */
 export interface RefreshFlags extends ReaderFlags {
   readonly "scrape-interval"?: number | undefined;
@@ -66,7 +75,8 @@ export async function refresh(context: Context, flags: RefreshFlags): Promise<vo
   const origins = await originsOf(context, flags);
   const { "scrape-interval": scrapeIntervalMillis, "rule-query-offset": queryOffsetMillis } = flags;
   if (origins.length === 0 && (scrapeIntervalMillis ?? queryOffsetMillis) === undefined) {
-    const expected = "expected --grafana URL, --prometheus URL or --expressions PATH";
+    const expected =
+      "expected --grafana URL, --prometheus URL, --receiver URL or --expressions PATH";
     throw new Failure("badArguments", `There is nothing to refresh: ${expected}`);
   }
   const store = await openRules(context, flags);
@@ -82,7 +92,7 @@ export async function refresh(context: Context, flags: RefreshFlags): Promise<vo
         context.now(),
         mayLack(before, origin.kind === "files" && flags["ignore-unreadable"]),
       );
-      if (origin.kind === "rules" && queryOffsetMillis === undefined) {
+      if (origin.kind === "rules" && !origin.isReceiver && queryOffsetMillis === undefined) {
         // A ruler that does not show its settings seems to have no offset.
         const loadedMillis = await loadedQueryOffset(origin.server);
         if (loadedMillis > 0) await saveReaderTiming(store, { queryOffsetMillis: loadedMillis });
@@ -195,15 +205,15 @@ export async function forget(
 }
 
 /**
- * The expressions of `--expressions` and `--grafana`, and of the stored sources that the flags do
- * not name.
+ * The expressions of `--expressions`, `--grafana` and `--receiver`, and of the stored sources that
+ * the flags do not name.
  *
  * @returns `found` is undefined if there are no readers at all. `ages` has a sentence for each
- *   stored source.
+ *   stored source, for each receiver, and for what was skipped.
  */
 export async function readersOf(
   context: Context,
-  flags: ReaderFlags & { readonly "ignore-stored"?: boolean },
+  flags: GivenReaderFlags,
 ): Promise<{ readonly found: FoundExpressions | undefined; readonly ages: readonly string[] }> {
   const grafana = await grafanaOf(context, flags);
   const kept = flags["ignore-stored"] ? noReaders : await storedReaders(context, flags);
@@ -214,29 +224,53 @@ export async function readersOf(
   const mayLackFile = mayLack(stored, flags["ignore-unreadable"]);
   const parts =
     flags.expressions.length > 0 ? [await readExpressions(flags.expressions, mayLackFile)] : [];
+  const { prometheus: url, tenant } = flags;
+  if (url !== undefined) checkSourceUrl("prometheus", url, 9090);
   if (grafana !== undefined) {
-    const fetched = await readGrafana(grafana, mayLack(stored));
+    const fetched = await readGrafana(grafana, mayLack(stored), url);
     const warnings = fetched.expressions.length > 0 ? [] : ["The token sees no PromQL in Grafana."];
     parts.push({ ...fetched, warnings });
   }
-  const isGiven = parts.length + stored.sources.length > 0;
   const receivers = await receiversOf(context, flags);
+  if (parts.length + stored.sources.length === 0) {
+    if (receivers.length === 0) return { found: undefined, ages: [] };
+    const warnings = ["No dashboards were given: these rules may break any of them."];
+    parts.push({ expressions: [], problems: [], warnings });
+  }
   for (const receiver of receivers) parts.push(await readReceiver(receiver));
-  const { prometheus: url, tenant } = flags;
-  if (url !== undefined) checkSourceUrl("prometheus", url, 9090);
   const live = url === undefined ? undefined : { url, tenant, signal: context.signal };
-  const given = new Set(originsFrom(flags, grafana, live).map(originName));
+  const given = new Set(originsFrom(flags, grafana, live, receivers).map(originName));
   // The rules of `--prometheus` are loaded later, in place of the stored ones.
   const sources = stored.sources.filter(({ name }) => !given.has(name));
+  const known = [...parts, ...sources].flatMap(({ expressions }) => expressions);
+  for (const receiver of receivers)
+    parts.push(await readQueryCounts(receiver, known, context.now()));
+  // The name of a stored source may end with its tenant.
+  const rulers = sources
+    .filter(({ kind }) => kind === "rules")
+    .map(({ name }) => ({ url: name.replace(/ .*/, ""), isNamed: false }));
   const found = {
     ...foundOf({ ...stored, sources }, ...parts),
-    receivers: parts.flatMap((part) => part.receivers ?? []),
+    receivers: [...parts.flatMap((part) => part.receivers ?? []), ...rulers],
+    aggregators: url === undefined ? [] : await aggregatorsOf(context, flags),
   };
   const ages = sources.map(
     ({ name, expressions, readMillis }) =>
       `Stored readers: ${counted(expressions.length, "expression")} of ${name}, read ${ageText(context, readMillis)}.`,
   );
-  return { found: isGiven || receivers.length > 0 ? found : undefined, ages };
+  return { found, ages: [...ages, ...parts.flatMap(({ notes = [] }) => notes)] };
+}
+
+/** The URLs of the aggregator that the flags name, or of those that the store knows. */
+async function aggregatorsOf(
+  context: Context,
+  flags: GivenReaderFlags,
+): Promise<readonly string[]> {
+  if (flags.aggregator !== undefined) return [flags.aggregator];
+  if (flags["ignore-stored"]) return [];
+  // A role may be limited to the keys of its own namespaces.
+  const found = await findInstances(await context.client(), flags.prefix).catch(() => undefined);
+  return found?.instances.map(({ url }) => url) ?? [];
 }
 
 /**
@@ -266,23 +300,34 @@ async function storedReaders(context: Context, flags: ReaderFlags): Promise<Stor
 async function originsOf(context: Context, flags: ReaderFlags): Promise<readonly ReaderOrigin[]> {
   if (flags.prometheus !== undefined) checkSourceUrl("prometheus", flags.prometheus, 9090);
   const ruler = await prometheusOf(context, flags, await readToken(context, flags));
-  return originsFrom(flags, await grafanaOf(context, flags), ruler);
+  return originsFrom(
+    flags,
+    await grafanaOf(context, flags),
+    ruler,
+    await receiversOf(context, flags),
+  );
 }
 
 function originsFrom(
   { expressions }: ReaderFlags,
   grafana: RemoteSource | undefined,
   ruler: RemoteSource | undefined,
+  receivers: readonly RemoteSource[],
 ): readonly ReaderOrigin[] {
   return [
     ...(grafana ? [{ kind: "grafana" as const, server: grafana }] : []),
     ...(ruler ? [{ kind: "rules" as const, server: ruler }] : []),
+    ...receivers.map((server) => ({ kind: "rules" as const, server, isReceiver: true })),
     ...expressions.map((path) => ({ kind: "files" as const, path })),
   ];
 }
 
 async function receiversOf(context: Context, flags: ReaderFlags): Promise<readonly RemoteSource[]> {
   const { receiver: urls = [] } = flags;
+  const { signing, ...plain } = signInOf(flags, "receiver");
+  const isSignedIn = Object.values({ ...signing, ...plain }).some((value) => value?.length);
+  if (urls.length === 0 && isSignedIn)
+    throw new Failure("badArguments", "The flags that begin with --receiver- need --receiver URL");
   return await Promise.all(urls.map((url) => signedInAt(context, flags, "receiver", url)));
 }
 

@@ -1,6 +1,6 @@
 /**
- * Fetches dashboards, library panels and alert rules through Grafana's HTTP API. The role Viewer is
- * enough.
+ * Fetches dashboards, library panels, alert rules and the rules of data sources through Grafana's
+ * HTTP API. The role Viewer is enough.
  */
 import { parseFields, toFields } from "@quorate/platform";
 import { ExpressionFinder } from "@quorate/rule-tools";
@@ -8,7 +8,13 @@ import { OperationError } from "../io/operation-error.ts";
 import { request } from "../io/http-request.ts";
 import { listOf } from "../series/prometheus-forms.ts";
 import { publicUrl, type RemoteSource, requestTo } from "../series/remote-source.ts";
-import { type FoundExpressions, type MayLack, unfetchedError } from "./read-expressions.ts";
+import { readSourceRules } from "./grafana-sources.ts";
+import {
+  type FoundExpressions,
+  type MayLack,
+  skippedNote,
+  unfetchedError,
+} from "./read-expressions.ts";
 
 const timeoutMillis = 60_000;
 const requestsAtOnce = 4;
@@ -28,15 +34,19 @@ const lists = {
  * A page that Grafana does not have, or that may be lacking, becomes a problem that begins with its
  * URL.
  *
+ * @param scraper - The URL of a Prometheus whose rules are read directly, and not as a data source's.
  * @throws {@link OperationError} if any other page cannot be fetched in spite of retries.
  */
 export async function readGrafana(
   source: RemoteSource,
   mayLack?: MayLack,
+  scraper?: string,
 ): Promise<FoundExpressions> {
   const base = publicUrl(source.url);
   const uids = [...(await list(source, lists.dashboards)).keys()].map(encodeURIComponent);
-  const finder = new ExpressionFinder(undefined, await sourceTypesOf(source));
+  // Older versions of Grafana do not show the data sources to a Viewer.
+  const dataSources = listOf(await get(source, "api/datasources").catch(() => [])).map(toFields);
+  const finder = new ExpressionFinder(undefined, typesOf(dataSources));
   const missing: string[] = [];
   const failures = new Map<string, OperationError>();
   /** Fetches the contents of one page, and returns a function that reads them. */
@@ -79,14 +89,13 @@ export async function readGrafana(
         .replace(/in none of the files.*$/, "deleted, or hidden from the token"),
     ),
   ];
-  return { expressions: [...finder.expressions, ...finder.fragments], problems, warnings: [] };
+  const { expressions: rules, receivers } = await readSourceRules(source, dataSources, scraper);
+  const expressions = [...finder.expressions, ...finder.fragments, ...rules];
+  return { expressions, problems, warnings: [], receivers, ...skippedNote(finder, "Grafana") };
 }
 
-/**
- * The type of each data source, by uid and by name. Older versions of Grafana do not tell a Viewer.
- */
-async function sourceTypesOf(source: RemoteSource): Promise<ReadonlyMap<string, string>> {
-  const all = listOf(await get(source, "api/datasources").catch(() => [])).map(toFields);
+/** The type of each data source, by uid and by name. */
+function typesOf(all: readonly ReturnType<typeof toFields>[]): ReadonlyMap<string, string> {
   return new Map(
     ["name", "uid"].flatMap((key) =>
       all.map((each) => [String(each[key]), String(each["type"])] as const),

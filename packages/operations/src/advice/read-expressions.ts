@@ -24,6 +24,8 @@ export interface FoundExpressions {
   readonly setAside?: readonly string[] | undefined;
   /** The settings that are stored with the readers. */
   readonly timing?: ReaderTiming | undefined;
+  /** Sentences for a report on what was read and what was skipped. */
+  readonly notes?: readonly string[] | undefined;
   /** The stores that were asked for their rules. */
   readonly receivers?: readonly Receiver[] | undefined;
   /** The URLs of known aggregators, which have no readers of their own. */
@@ -121,9 +123,22 @@ async function findExpressions(
   const more = empty.length > shownFiles ? ` and ${empty.length - shownFiles} more` : "";
   const names = empty.sort().slice(0, shownFiles).join(", ");
   return {
+    ...skippedNote(finder, "the files"),
     warnings: empty.length === 0 ? [] : [`No expression was taken from ${names}${more}.`],
     expressions: [...finder.expressions, ...finder.fragments, ...logged.expressions],
     problems: [...problems, ...finder.problems, ...logged.problems],
+  };
+}
+
+/** Counts the queries in some place that are not PromQL, and so protect nothing. */
+export function skippedNote(
+  { skipped }: ExpressionFinder,
+  where: string,
+): Pick<FoundExpressions, "notes"> {
+  if (skipped === 0) return {};
+  const queries = skipped === 1 ? "1 query" : `${skipped} queries`;
+  return {
+    notes: [`Skipped ${queries} in ${where} that Grafana does not run against Prometheus.`],
   };
 }
 

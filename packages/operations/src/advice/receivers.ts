@@ -5,6 +5,7 @@ import { toFields } from "@quorate/platform";
 import { listOf } from "../series/prometheus-forms.ts";
 import { ask, askIfAllowed, listingComment, settingsOf } from "../series/prometheus.ts";
 import { publicUrl, type RemoteSource } from "../series/remote-source.ts";
+import { counted } from "../text/counted.ts";
 import { expressionsOf, withoutAlerts } from "./loaded-rules.ts";
 import type { FoundExpressions } from "./read-expressions.ts";
 
@@ -12,8 +13,8 @@ import type { FoundExpressions } from "./read-expressions.ts";
 export interface Receiver {
   /** The address of its query API, without credentials. */
   readonly url: string;
-  /** Whether it has listed its rules. */
-  readonly hasRules: boolean;
+  /** Why it has not listed its rules, if it has not. */
+  readonly problem?: string;
   /** Whether the user has named it as a receiver. A data source of Grafana may be any server. */
   readonly isNamed: boolean;
 }
@@ -31,7 +32,7 @@ const aggregatorPort = "7206";
 
 /**
  * Reads the alerts and recording rules of a Prometheus, Mimir, Thanos, vmalert, or of the vmalert
- * behind a VictoriaMetrics. A store that answers queries and lists no rules has `hasRules: false`.
+ * behind a VictoriaMetrics. A store that answers queries and lists no rules has a `problem`.
  *
  * @throws {@link OperationError} if it fails, refuses the credentials, or is no such store.
  */
@@ -41,11 +42,19 @@ export async function readReceiver(source: RemoteSource): Promise<FoundExpressio
   const hasRules = response?.["data"] !== undefined;
   // A wrong path has no rules either.
   if (!hasRules) await ask(source, "query", [["query", "vector(1)"]]);
+  const expressions = expressionsOf(response ?? {}, url);
+  const problem = `it lists no rules${response === undefined ? " for these credentials" : ""}`;
+  // Without `-vmalert.proxyURL`, VictoriaMetrics responds with an empty list of its own.
+  const hint =
+    expressions.length > 0 ? "" : " If a vmalert queries it, give that as a --receiver too.";
   return {
-    expressions: expressionsOf(response ?? {}, url),
+    expressions,
+    notes: hasRules
+      ? [`The receiver ${url} lists ${counted(expressions.length, "rule")}.${hint}`]
+      : [],
     problems: [],
     warnings: [],
-    receivers: [{ url, hasRules, isNamed: true }],
+    receivers: [{ url, isNamed: true, ...(!hasRules && { problem }) }],
   };
 }
 
@@ -59,7 +68,8 @@ export async function receiverSight(
   found: Pick<FoundExpressions, "receivers" | "setAside" | "aggregators"> | undefined,
 ): Promise<ReceiverSight> {
   const { receivers = [], setAside = [], aggregators = [] } = found ?? {};
-  const counts = (url: string): boolean => !setAside.includes(url);
+  const counts = (url: string): boolean =>
+    !setAside.some((each) => each.replace(/\/$/, "") === url);
   const writes = scraper === undefined ? [] : await writesOf(scraper);
   const ours = scraper && writes.length > 0 ? await scrapedAggregators(scraper) : [];
   const hosts = [...ours, ...aggregators.map((url) => URL.parse(url)?.host)];
@@ -76,7 +86,7 @@ export async function receiverSight(
   const named = spare.filter(({ isNamed }) => isNamed).length;
   const elsewhere = Math.max(0, named - Number(direct.length < writes.length));
   const unmatched = lacking.length > elsewhere ? lacking : [];
-  const silent = receivers.filter(({ url, hasRules }) => !hasRules && counts(url));
+  const silent = receivers.filter(({ url, problem }) => problem !== undefined && counts(url));
   const doubt = named > 0 ? "may not have been read" : "were not read";
   const unseen = [
     ...unmatched.map(
@@ -85,13 +95,14 @@ export async function receiverSight(
         `Give its query API with --receiver, or if it has no rules: --set-aside ${url}`,
     ),
     ...silent.map(
-      ({ url }) =>
-        `The receiver ${url} does not list its rules, or not for these credentials. Give its ` +
-        `ruler with --receiver, or its rule files with --expressions and --set-aside ${url}`,
+      ({ url, problem = "" }) =>
+        `The rules of ${url} were not read: ${problem}. ` +
+        `If it has none, or if they are among the other readers: --set-aside ${url}`,
     ),
   ];
   const isAnyRead = receivers.some(
-    (each) => each.hasRules && (each.isNamed || !spare.includes(each)),
+    (each) =>
+      each.problem === undefined && (each.isNamed || spare.every(({ url }) => url !== each.url)),
   );
   return { isComplete: isAnyRead && unseen.length === 0, unseen };
 }
@@ -105,7 +116,9 @@ function pair(
   writes: readonly string[],
   receivers: readonly Receiver[],
 ): { readonly open: readonly string[]; readonly spare: readonly Receiver[] } {
-  const spare = receivers.toSorted((one, other) => Number(other.isNamed) - Number(one.isNamed));
+  const spare = receivers
+    .toSorted((one, other) => Number(other.isNamed) - Number(one.isNamed))
+    .filter(({ url }, at, all) => all.findIndex((each) => each.url === url) === at);
   const takes = (fits: (receiver: Receiver) => boolean): boolean => {
     const at = spare.findIndex(fits);
     if (at >= 0) spare.splice(at, 1);

@@ -10,7 +10,12 @@ import { type FoundExpressions, type MayLack, readExpressions } from "./read-exp
 
 /** Where readers come from: Grafana, the API of Prometheus or a ruler, or a file or folder. */
 export type ReaderOrigin =
-  | { readonly kind: "grafana" | "rules"; readonly server: RemoteSource }
+  | {
+      readonly kind: "grafana" | "rules";
+      readonly server: RemoteSource;
+      /** Whether it is a receiver, which may well have no rules. */
+      readonly isReceiver?: boolean;
+    }
   | { readonly kind: "files"; readonly path: string };
 
 /** The name under which an origin's readers are stored. Each tenant or organization has its own. */
@@ -39,10 +44,15 @@ export async function refreshReaders(
   mayLack?: MayLack,
 ): Promise<readonly ReaderSource[]> {
   const name = originName(origin);
-  const { expressions: fresh, problems } = await read(origin, name, mayLack);
+  const { expressions: fresh, receivers = [], ...found } = await read(origin, name, mayLack);
+  const problems = [
+    ...found.problems,
+    ...receivers.flatMap(({ url, problem }) => (problem === undefined ? [] : `${url}: ${problem}`)),
+  ];
+  const mayBeEmpty = origin.kind !== "files" && origin.isReceiver === true;
   const readFiles = new Set(fresh.flatMap(({ file, isFragment }) => (isFragment ? [] : file)));
   // An empty result more often means a token without permissions than that nobody reads.
-  if (readFiles.size === 0)
+  if (readFiles.size === 0 && !mayBeEmpty)
     throw new OperationError(
       "invalid-input",
       [...problems.slice(0, 20), `There is no PromQL in "${name}"`].join("\n"),
@@ -58,7 +68,7 @@ export async function refreshReaders(
     const own = expressions.filter(
       ({ place }) => (origin.kind === "files" && place === loggedPlace) === (kind === "query-log"),
     );
-    if (own.length === 0) continue;
+    if (own.length === 0 && !(mayBeEmpty && kind === "rules")) continue;
     const source = { kind, name, readMillis: nowMillis, expressions: own };
     saved.push(await saveReaders(store, { ...source, problems: saved[0] ? [] : problems }));
   }
