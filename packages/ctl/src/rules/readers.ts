@@ -60,6 +60,8 @@ export interface ReaderFlags
 /** The flags of a command that checks readers. */
 interface GivenReaderFlags extends ReaderFlags {
   readonly "ignore-stored"?: boolean;
+  /** The raw side of `verify`, whose own queries would be among the counts at a receiver. */
+  readonly raw?: string | undefined;
   readonly aggregator?: string | undefined;
   readonly prefix?: string | undefined;
 }
@@ -243,7 +245,7 @@ export async function readersOf(
   // The rules of `--prometheus` are loaded later, in place of the stored ones.
   const sources = stored.sources.filter(({ name }) => !given.has(name));
   const known = [...parts, ...sources].flatMap(({ expressions }) => expressions);
-  for (const receiver of receivers)
+  for (const receiver of flags.raw === undefined ? receivers : [])
     parts.push(await readQueryCounts(receiver, known, context.now()));
   // The name of a stored source may end with its tenant.
   const rulers = sources

@@ -135,11 +135,9 @@ export function skippedNote(
   { skipped }: ExpressionFinder,
   where: string,
 ): Pick<FoundExpressions, "notes"> {
-  if (skipped === 0) return {};
   const queries = skipped === 1 ? "1 query" : `${skipped} queries`;
-  return {
-    notes: [`Skipped ${queries} in ${where} that Grafana does not run against Prometheus.`],
-  };
+  const note = `Skipped ${queries} in ${where} that Grafana does not run against Prometheus.`;
+  return skipped > 0 ? { notes: [note] } : {};
 }
 
 /** Reads a stream in one pass, so that a pipe works too. @returns Why it cannot be read, if so. */
