@@ -123,6 +123,8 @@ describe("findExpressions", () => {
 
   const dashboard = (rest: object): string => JSON.stringify({ panels: [], ...rest });
   const v2 = (group: string, spec: object): object => ({ kind: "DataQuery", group, spec });
+  const prometheus = { type: "prometheus", uid: "p" };
+  const loki = { type: "loki", uid: "l" };
   const forms: ReadonlyArray<readonly [form: string, text: string, ...found: string[]]> = [
     [
       "a ConfigMap in a List, and a VMRule in a second document",
@@ -176,6 +178,52 @@ spec: { groups: [{ rules: [expr: b] }, { type: vlogs, rules: [expr: "* | count()
       }),
       '1 sum by (job) (rate(a{b="$by"}[2m]))',
       '1 sum by (pod) (rate(a{b="$by"}[2m]))',
+    ],
+    [
+      "panels and rows with a leftover data source",
+      dashboard({
+        panels: [
+          { datasource: prometheus, targets: [{ datasource: loki, expr: "a" }] },
+          { type: "row", datasource: loki, panels: [{ targets: [{ expr: "b" }] }] },
+          { datasource: "-- Mixed --", targets: [{ datasource: loki, expr: "c" }] },
+          { datasource: { ...loki, uid: "$ds" }, targets: [{ expr: "d" }] },
+        ],
+        templating: { list: [{ name: "ds", type: "datasource", query: "prometheus" }] },
+      }),
+      "1 a",
+      "1 b",
+      "1 d",
+    ],
+    [
+      "an exported dashboard with constants and text boxes",
+      dashboard({
+        __inputs: [{ name: "VAR_M", type: "constant", value: "a" }],
+        templating: {
+          list: [
+            { name: "m", type: "constant", query: "${VAR_M}" },
+            { name: "n", type: "textbox", query: "80" },
+            { name: "any", type: "textbox", query: "b" },
+            { name: "all", type: "custom", query: "c", includeAll: true, allValue: ".+" },
+          ],
+        },
+        targets: [{ expr: '$m * $n + {__name__="${m}_sum"} + $any + {__name__=~"$all"}' }],
+      }),
+      '1 a * 80 + {__name__="a_sum"} + $any + {__name__=~"$all"}',
+    ],
+    [
+      "a variable that lists metrics",
+      dashboard({
+        targets: [{ expr: 'sum by ($m) (${m}_sum{b="$m"}) / $part' }],
+        templating: {
+          list: [
+            { name: "m", type: "query", query: "label_values(__name__)", regex: "a.*" },
+            { name: "part", type: "query", query: "metrics(c)", regex: "/(.*)_c/" },
+          ],
+        },
+      }),
+      '1 sum by ($m) ({__name__="${m}_sum",__name__=~"(?:a.*)_sum",b="$m"}) / $part',
+      '1 group by (__name__) ({__name__=~"a.*"})',
+      '1 group by (__name__) ({__name__=~".*(?:c).*"})',
     ],
     [
       "schema v2",

@@ -19,6 +19,7 @@ import {
   definitionsOf,
   isLogQuery,
   mayBePromql,
+  runsAllQueries,
   seemsToCountLogs,
   textAt,
   variableExpression,
@@ -73,6 +74,8 @@ export class ExpressionFinder {
   readonly expressions: PlacedExpression[] = [];
   /** The words of each text that could not be parsed. They protect the metrics that they name. */
   readonly fragments: PlacedExpression[] = [];
+  /** The number of queries that were left out, because their data source has another language. */
+  skipped = 0;
   readonly #problems: string[] = [];
   /**
    * The library panels and ConfigMaps that the files define (`#defined`) and refer to (`#wanted`,
@@ -160,7 +163,10 @@ export class ExpressionFinder {
 
   #readScalar(key: string, node: Scalar, around: Surroundings): void {
     const { value } = node;
-    if (typeof value !== "string" || !around.isPromql) return;
+    if (typeof value !== "string") return;
+    if (key === "expr" && value.trim() !== "" && (!around.isPromql || isLogQuery(value)))
+      this.skipped += 1;
+    if (!around.isPromql) return;
     const add = (expression = "", rule?: EvaluatedRule): void => {
       const { file, names, definitions, timing } = around;
       const where = { file, line: around.lineOf(node), place: names.join(", ") };
@@ -259,6 +265,8 @@ interface Surroundings {
   readonly names: readonly string[];
   readonly part: "wrapping" | "dashboard" | "variable" | "rule";
   readonly isPromql: boolean;
+  /** Whether the enclosing panel may run PromQL, whatever data source is left on its queries. */
+  readonly isInPromqlPanel?: boolean;
   readonly definitions: Definitions;
   readonly timing: Timing | undefined;
   readonly rule: EvaluatedRule | undefined;
@@ -276,7 +284,7 @@ const outside: Omit<Surroundings, "file"> = {
   names: [],
   part: "wrapping",
   isPromql: true,
-  definitions: { sources: new Map(), values: new Map(), filtered: [] },
+  definitions: { sources: new Map(), values: new Map(), patterns: new Map(), filtered: [] },
   timing: undefined,
   rule: undefined,
   queryOffsetMillis: undefined,
@@ -299,12 +307,16 @@ function surroundingsOf(
   const controller =
     part === "wrapping" ? controllerAt(key, node, around.resource ?? own) : undefined;
   const name = controller?.name ?? own;
+  const isPromql =
+    around.isInPromqlPanel === true ||
+    (mayBePromql(node, definitions, sourceTypes) ?? around.isPromql);
   return {
     ...around,
     resource: textAt(node, "metadata", "name") ?? around.resource,
     names: name === undefined ? around.names : [...around.names, shortened(name)],
     part,
-    isPromql: mayBePromql(node, definitions, sourceTypes) ?? around.isPromql,
+    isPromql,
+    isInPromqlPanel: around.isInPromqlPanel === true || (isPromql && runsAllQueries(node)),
     definitions,
     timing: timingOf(node, part, around.timing),
     // Outside an alert, a selector without a name causes a warning, and prevents no rule.

@@ -68,18 +68,73 @@ export function replaceVariables(
   });
 }
 
-/** Replaces each Grafana variable outside strings with its value, if `valueOf` returns one. */
+/**
+ * Replaces each Grafana variable with its value, if `valueOf` returns one. Strings stay as they are,
+ * except those that give a metric's name.
+ */
 export function substituteVariables(
   expression: string,
   valueOf: (name: string) => string | undefined,
 ): string {
-  return withModernVariables(expression).replace(tokens, (token) =>
-    /^["'`#]/.test(token)
+  const modern = withModernVariables(expression);
+  return modern.replace(tokens, (token, at: number) =>
+    /^["'`#]/.test(token) && !isNameValue(modern, at)
       ? token
       : token.replace(
           new RegExp(variable, "g"),
           (found) => valueOf(/\w+/.exec(found)?.[0] ?? "") ?? found,
         ),
+  );
+}
+
+/**
+ * Adds matchers to the selectors whose metric name comes from a variable that lists metrics.
+ *
+ * ```text
+ * $metric{a="b"}   {__name__="$metric",__name__=~"(?:node_.*)",a="b"}
+ * ```
+ *
+ * @param patterns - For each such variable, regular expressions that all its values match.
+ */
+export function withNamePatterns(
+  expression: string,
+  patterns: ReadonlyMap<string, readonly string[]>,
+): string {
+  if (patterns.size === 0) return expression;
+  const matchersFor = (name: string): string => {
+    const [, start = "", inner = "", end = ""] =
+      new RegExp(String.raw`^([\w:]*)(${variable})([\w:]*)$`).exec(name) ?? [];
+    return (patterns.get(/\w+/.exec(inner)?.[0] ?? "") ?? [])
+      .filter((pattern) => start + end === "" || !/[$^]/.test(pattern))
+      .map((pattern) => `,__name__=~${JSON.stringify(`${start}(?:${pattern})${end}`)}`)
+      .join("");
+  };
+  const modern = withModernVariables(expression);
+  let previous = "";
+  let closing = "";
+  let ownBraceAt = -1;
+  return modern.replace(tokens, (token, at: number) => {
+    const isLabelList = token === "(" && /^(?:by|without|on|ignoring|group_\w+)$/i.test(previous);
+    previous = token;
+    if (token === closing) closing = "";
+    else if (isLabelList) closing = ")";
+    else if (token === "[") closing = "]";
+    else if (token === "{") closing = "}";
+    if (at === ownBraceAt) return ",";
+    if (isNameValue(modern, at)) return token + matchersFor(token.slice(1, -1));
+    const matchers = closing === "" && token.includes("$") ? matchersFor(token) : "";
+    if (matchers === "") return token;
+    const space = /^\s*(?=\{)/.exec(modern.slice(at + token.length))?.[0];
+    if (space !== undefined) ownBraceAt = at + token.length + space.length;
+    return `{__name__="${token}"${matchers}${space === undefined ? "}" : ""}`;
+  });
+}
+
+/** Whether the string of `__name__="…"` or `__name__=~"…"` begins at a position. */
+function isNameValue(text: string, at: number): boolean {
+  return (
+    /["'`]/.test(text.charAt(at)) &&
+    /\b__name__\s*=~?\s*$/.test(text.slice(Math.max(0, at - 20), at))
   );
 }
 
