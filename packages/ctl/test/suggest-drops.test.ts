@@ -36,6 +36,9 @@ const panel = (expr: string): object => ({ panels: [{ title: "P", targets: [{ ex
 const variable = (query: string): object => ({
   templating: { list: [{ name: "v", type: "query", query }] },
 });
+const box = (query: string): object => ({
+  templating: { list: [{ name: "v", type: "textbox", query }] },
+});
 
 function relabel(reader: object, flags: readonly string[] = [], text = series): Promise<Outcome> {
   return quoratectl([
@@ -71,6 +74,13 @@ const cases: ReadonlyArray<readonly [object, readonly string[]]> = [
   [variable("label_values(shop)"), unread.filter((name) => name === "cart_items")],
   [variable("label_values(__name__)"), unread],
   [variable("metrics(cart)"), ["cart_items"]],
+  [variable("label_names(cart_items)"), ["cart_items"]],
+  [variable("label_names()"), []],
+  [{ ...variable("label_values(shop)"), ...panel("cart_items") }, ["cart_items"]],
+  [{ ...variable("metrics(mail_q)"), ...panel('rate($v{job="b"}[5m]) + $v') }, ["mail_queue"]],
+  [{ ...variable("metrics(mail_q)"), ...panel('{__name__=~"$v"}') }, ["mail_queue"]],
+  [{ ...box("80"), ...panel("read > ($v / 100)") }, []],
+  [{ ...box("read"), ...panel("$v") }, unread],
   [variable("metrics(.*)"), unread],
   [variable("query_result(topk(5, mail_queue))"), ["mail_queue"]],
   [
@@ -97,6 +107,62 @@ test("--relabel matches odd names exactly, and keeps a title inside its comment"
   assert.deepEqual(droppedBy(stdout, [...odd, "a_b", "a", "read", "kept"]), odd);
   assert.match(stdout, /# 1 series stay because of x action: keep/);
   assert.match(stdout, /^ {6}writeRelabelConfigs:\n.*\n +- sourceLabels: \[__name__\]$/m);
+});
+
+const census = 'count by (__name__) ({__name__=~".+"}) > 10000';
+const alerts = (...names: string[]): object => ({
+  groups: [{ name: "g", rules: names.map((alert) => ({ alert, expr: census })) }],
+});
+
+test("--relabel names each reader that keeps metrics, and takes that name to set it aside", async () => {
+  const reader = alerts("Large", "Too large");
+  const both = await relabel(reader);
+  assert.deepEqual(droppedBy(both.stdout, unread), []);
+  for (const text of [both.stdout, both.stderr]) {
+    assert.match(text, /7 series stay because of g, Large .*\n.*--set-aside Large frees 0; other/);
+    assert.match(text, /--set-aside 'Too large' frees 0/);
+  }
+  const one = await relabel(reader, ["--set-aside=Large"]);
+  assert.match(one.stderr, /--set-aside 'Too large' frees 7\./);
+  const none = await relabel(reader, ["--set-aside=Large", "--set-aside=Too large"]);
+  assert.deepEqual(droppedBy(none.stdout, unread), unread);
+  assert.match(none.stderr, /5 series stay that no reader needs: they say whether targets/);
+});
+
+test("--relabel counts a histogram's other parts as the cost of its reader", async () => {
+  const { stderr } = await relabel(panel("wait_bucket"));
+  assert.match(stderr, /4 series stay because of P .*: wait_bucket and 2 more/);
+});
+
+test("--set-aside also takes a panel without a metric, and files that cannot be read", async () => {
+  for (const reader of [
+    panel('{job="b"}'),
+    panel('median_of({job="b"}) x'),
+    panel("median_of(mail_queue) x"),
+    { message: "Unauthorized" },
+  ]) {
+    const { stdout, stderr } = await relabel(reader, ["--set-aside=reader.json"]);
+    assert.deepEqual(droppedBy(stdout, unread), unread, stderr);
+  }
+});
+
+test("suggest names the alert that keeps unread metrics, and sets it aside without a store", async () => {
+  const slots = Array.from({ length: 30 }, (_, slot) => `slots{slot="${slot}"}`);
+  const suggest = (...flags: string[]): Promise<Outcome> =>
+    quoratectl([
+      ...["rules", "suggest", "--ignore-stored", `--series=${file("s.txt", slots.join("\n"))}`],
+      ...[`--expressions=${file("a.json", JSON.stringify(alerts("A", "B")))}`, ...flags],
+      `--expressions=${file("base.json", JSON.stringify(panel("read")))}`,
+    ]);
+  assert.match((await suggest()).stdout, /# +A\n# +needs 30 series.*\n# +B\n# +needs 30 series/);
+  const { stderr } = await suggest("--unread=drop", "--set-aside=A", "--set-aside=B");
+  assert.match(stderr, /would save 30 of 30 series/);
+});
+
+test("a variable without a metric keeps only the smallest metric with a missing value", async () => {
+  const text = 'read{shop="x"}\nsame{shop="x"}\nsmall{shop="y"}\nlarge{shop="y"}\nlarge{shop="x"}';
+  const { stdout } = await relabel(variable("label_values(shop)"), [], text);
+  assert.deepEqual(droppedBy(stdout, ["read", "same", "small", "large"]), ["same", "large"]);
 });
 
 test("--relabel needs few entries for thousands of metrics", async () => {

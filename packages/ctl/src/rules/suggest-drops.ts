@@ -1,7 +1,22 @@
 /** `quoratectl rules suggest --relabel`: the drops alone, for the remote write of a sender. */
-import { counted, findReaders, firstOf, suggest, type SuggestRequest } from "@quorate/operations";
+import {
+  counted,
+  findReaders,
+  firstOf,
+  oneLine,
+  shellWord,
+  suggest,
+  type SuggestRequest,
+} from "@quorate/operations";
 import { CommandLineError } from "@quorate/program";
-import { formatDrops, maySelect, pasteHints, seriesOf, type Spelling } from "@quorate/rule-tools";
+import {
+  type Drops,
+  formatDrops,
+  maySelect,
+  pasteHints,
+  seriesOf,
+  type Spelling,
+} from "@quorate/rule-tools";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
 import { type ReaderFlags, readersOf } from "./readers.ts";
@@ -15,6 +30,7 @@ interface DropFlags extends SourceFlags, ReaderFlags, Omit<SettingFlags, "aggreg
 }
 
 const shownLines = 20;
+const shownByName = 5;
 
 const hints = [
   "The receiver loses these metrics, also for readers that were not given or that come later.",
@@ -42,7 +58,8 @@ export async function suggestDrops(
   if (readers.readers.count === 0 || found?.expressions.length === 0)
     problems.push("The given readers have no valid PromQL");
   if (problems.length > 0) {
-    const refusal = "Cannot tell which metrics are unread: mend these readers, or leave them out";
+    const refusal =
+      "Cannot tell which metrics are unread: mend these readers, or give their files to --set-aside";
     throw new Failure("invalidInput", [...firstOf(problems, shownLines), refusal].join("\n"));
   }
 
@@ -54,7 +71,8 @@ export async function suggestDrops(
     options: { ...options, dropsUnread: true, leastSaving: flags["min-saving"] ?? 0 },
     listsDrops: true,
   });
-  const { series, expressions, drops: { metrics = [], keptFor = [] } = {} } = advice;
+  const { series, expressions, drops = { metrics: [], keptFor: [], keptOtherwise: [] } } = advice;
+  const { metrics } = drops;
   const saved = seriesOf(metrics);
   const savedByAggregation = advice.suggestions
     .filter(({ seriesAfter }) => seriesAfter > 0)
@@ -67,10 +85,7 @@ export async function suggestDrops(
   const summary = [
     `Dropping ${counted(metrics.length, "metric")} saves ${saved} of ${series} series (${((100 * saved) / series).toFixed(1)} %).`,
     `Aggregation would save ${savedByAggregation} series besides: see suggest without --relabel.`,
-    ...firstOf(
-      keptFor.map(({ name, series }) => `${series} series stay because of ${name}`),
-      shownLines,
-    ),
+    ...keptText(drops),
   ];
   const head = [
     ...summary,
@@ -82,12 +97,37 @@ export async function suggestDrops(
     ...hints,
   ];
   await output.print(
-    { series, saved, savedByAggregation, expressions, origins, metrics, keptFor, warnings },
+    { series, saved, savedByAggregation, expressions, origins, ...drops, warnings },
     () => formatDrops(metrics, spelling, head),
   );
   for (const { kind, message } of advice.warnings)
     if (kind !== "missing-series" && kind !== "nameless") output.note(`Warning: ${message}`);
   for (const line of summary) output.note(line);
+}
+
+/**
+ * Says what keeps the other metrics. A reader that keeps a metric without naming it is always
+ * listed, because no search for the name would find it.
+ */
+function keptText({ keptFor, keptOtherwise }: Drops): readonly string[] {
+  const shown = keptFor.filter(({ isByName }, rank) => !isByName || rank < shownByName);
+  const more = keptFor.length - shown.length;
+  return [
+    ...shown.flatMap(({ name, place, series, seriesAlone, metrics }) => {
+      const others = metrics.length > 1 ? ` and ${metrics.length - 1} more` : "";
+      const rest = seriesAlone < series ? "; other readers keep the rest too" : "";
+      return [
+        `${series} series stay because of ${oneLine(place)}: ${metrics[0]}${others}.`,
+        `  --set-aside ${shellWord(name, "NAME")} frees ${seriesAlone}${rest}.`,
+      ];
+    }),
+    ...(more > 0
+      ? [`--output json lists ${counted(more, "further reader")} of single metrics.`]
+      : []),
+    ...keptOtherwise.map(
+      ({ name, series }) => `${series} series stay that no reader needs: ${name}.`,
+    ),
+  ];
 }
 
 function checkFlags(flags: DropFlags): void {

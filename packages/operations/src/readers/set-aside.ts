@@ -72,6 +72,17 @@ export function withSetAside(
   });
 }
 
+/** Leaves out the problems of the files that are set aside. Each begins with `file:` or `file:line:`. */
+export function withoutSetAside(
+  problems: readonly string[],
+  names: readonly string[],
+): readonly string[] {
+  return problems.filter((problem) => {
+    const file = /^(.*?)(?::\d+)?: /.exec(problem)?.[1] ?? "";
+    return !withSetAside([{ file, line: 0, place: "", text: "" }], names)[0]?.setAside;
+  });
+}
+
 /** An expression is copied from advice that shows it on one line. */
 function oneLine(text: string): string {
   return text.trim().replace(/\s+/g, " ");

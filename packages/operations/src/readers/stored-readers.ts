@@ -13,7 +13,14 @@ import type { PlacedExpression } from "@quorate/rule-tools";
 import type { FoundExpressions } from "../advice/read-expressions.ts";
 import { reasonOf } from "../io/files.ts";
 import { OperationError } from "../io/operation-error.ts";
-import { type Notes, readSetAside, type SetAside, setAsideKey, withSetAside } from "./set-aside.ts";
+import {
+  type Notes,
+  readSetAside,
+  type SetAside,
+  setAsideKey,
+  withoutSetAside,
+  withSetAside,
+} from "./set-aside.ts";
 import { folderOf, pack, readParts, unpack, writeParts } from "./source-parts.ts";
 import { type ReaderTiming, readTiming, writeTiming } from "./timing.ts";
 import { type Upload, uploadNames, withNames } from "./upload-names.ts";
@@ -282,7 +289,10 @@ export function foundOf(
       all.flatMap(({ expressions }) => expressions),
       names,
     ),
-    problems: all.flatMap(({ problems }) => problems),
+    problems: withoutSetAside(
+      all.flatMap(({ problems }) => problems),
+      names,
+    ),
     warnings: given.flatMap(({ warnings }) => warnings),
     setAside: names,
     timing,

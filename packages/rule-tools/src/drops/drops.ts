@@ -1,29 +1,36 @@
 /**
- * Picks the suggested drops that a sender can make by itself: those of whole metrics.
+ * Picks the suggested drops that a sender can make by itself: those of whole metrics. For each other
+ * metric, it says what keeps it.
  *
- * Nobody reviews hundreds of names, so the waivers of `policy.ts` do not apply here. A selector
- * without a metric's name and a query that was logged once keep what they can select.
+ * Nobody reviews hundreds of names, so a selector without a metric's name and a query that was
+ * logged once keep what they can select.
  */
 import { compareUtf8 } from "@quorate/encoding";
+import type { PlacedExpression } from "../expressions/find-expressions.ts";
+import { isExempt } from "../expressions/policy.ts";
+import { namesOf } from "../expressions/uses.ts";
 import { mentions, wordsOf } from "../expressions/words.ts";
-import { nameLabel } from "../labels.ts";
 import type { Advice } from "../suggest/advice.ts";
-import type { MetricSeries } from "../suggest/metric-series.ts";
+import { healthMetric, prometheusMetric } from "../suggest/family-rule.ts";
 import type { Reader, Readers } from "../suggest/readers.ts";
 import type { SeriesTable } from "../suggest/series-table.ts";
+import { Listings, selectedBy } from "./listings.ts";
+import { type Claim, costsOf, type Keeper } from "./keepers.ts";
 
-/** A metric or a reader, with a number of series. */
+/** A metric or a reason, with a number of series. */
 export interface Counted {
   readonly name: string;
   readonly series: number;
 }
 
-/** The metrics that no reader can need. */
+/** The metrics that no reader can need, and what keeps the others. */
 export interface Drops {
   /** The metrics, ordered by name. */
   readonly metrics: readonly Counted[];
   /** The readers that keep metrics which no other reader names, the costliest first. */
-  readonly keptFor: readonly Counted[];
+  readonly keptFor: readonly Keeper[];
+  /** The reasons why metrics stay that no reader keeps. */
+  readonly keptOtherwise: readonly Counted[];
 }
 
 /** The series and readers on which some advice was based. */
@@ -32,60 +39,101 @@ export interface DropInput {
   readonly readers: Readers;
   /**
    * Whether the table shows a label's values as the receiver gets them. An external label is not
-   * shown.
+   * shown. If series are missing, no label is, not even `__name__`.
    */
   readonly knowsLabel: (label: string) => boolean;
 }
 
+const aboutTargets = "they say whether targets and alerts work";
+
 /** Lists the metrics that the advice drops, unless any reader can need one of their series. */
-export function findDrops({ suggestions }: Advice, input: DropInput): Drops {
+export function findDrops({ suggestions, leftAlone }: Advice, input: DropInput): Drops {
   const { table, readers } = input;
-  const unread = suggestions
-    .filter(({ seriesAfter }) => seriesAfter === 0)
-    .filter(({ names }) => names.every((name) => readers.of(name).length === 0))
-    .flatMap(({ names }) => names);
-  const unparsed = readers.unreadable.map(({ place, text }) => ({ place, words: wordsOf(text) }));
+  const unread = new Set(
+    suggestions
+      .filter(({ seriesAfter }) => seriesAfter === 0)
+      .filter(({ names }) => names.every((name) => readers.of(name).length === 0))
+      .flatMap(({ names }) => names),
+  );
+  const claims = claimsOf(unread, input);
+  const isDropped = (name: string): boolean => unread.has(name) && claims.get(name)?.length === 0;
+
+  // The parts of a histogram or summary stay together.
+  const families = new Map<string, readonly string[]>();
+  for (const { names = [] } of [...suggestions, ...leftAlone])
+    for (const name of names) if (!unread.has(name)) families.set(name, names);
+  const reasons = new Map(
+    leftAlone.flatMap(({ names = [], reason }) => names.map((name) => [name, reason] as const)),
+  );
   const metrics: Counted[] = [];
-  const kept = new Map<string, number>();
-  for (const name of [...new Set(unread)].sort(compareUtf8)) {
-    const series = table.metrics.get(name);
-    if (series === undefined) continue;
-    const reader =
-      readers.waivedOf(name).find((each) => canNeed(each, series, input)) ??
-      unparsed.find(({ words }) => mentions(words, name));
-    if (reader === undefined) metrics.push({ name, series: series.count });
-    else kept.set(reader.place, (kept.get(reader.place) ?? 0) + series.count);
+  const kept = new Map<Counted, readonly Claim[]>();
+  const otherwise = new Map<string, number>();
+  for (const [name, { count }] of table.metrics) {
+    const own = claims.get(name) ?? [];
+    const isNamed = own.some(({ isByName }) => isByName);
+    const family = isNamed ? [name] : (families.get(name) ?? [name]);
+    const all = family.flatMap((member) => claims.get(member) ?? []);
+    const reason = isNeverDropped(name) ? aboutTargets : (reasons.get(name) ?? "");
+    if (isDropped(name)) metrics.push({ name, series: count });
+    else if (all.length > 0 && !isNeverDropped(name)) kept.set({ name, series: count }, all);
+    else if (!isNamed) otherwise.set(reason, (otherwise.get(reason) ?? 0) + count);
   }
-  const keptFor = Array.from(kept, ([name, series]) => ({ name, series }));
-  return { metrics, keptFor: keptFor.sort((one, other) => other.series - one.series) };
+  return {
+    metrics: metrics.sort((one, other) => compareUtf8(one.name, other.name)),
+    keptFor: costsOf(kept, readers),
+    keptOtherwise: Array.from(otherwise, ([name, series]) => ({ name, series })),
+  };
 }
 
-/**
- * Whether a selector that accepts a metric's name could give another result without that metric.
- */
-function canNeed({ use, waiver }: Reader, metric: MetricSeries, input: DropInput): boolean {
-  if (waiver !== "nameless") return true;
-  const { table, knowsLabel } = input;
-  const select = (all: MetricSeries): MetricSeries =>
-    use.matchers
-      .filter(({ label }) => label !== nameLabel && knowsLabel(label) && table.hasLabel(label))
-      .reduce((rest, matcher) => rest.where(matcher), all);
-  const selected = select(metric);
-  if (selected.count === 0) return false;
-  if (use.merge !== "presence" || use.labels.kind !== "only") return true;
-
-  // A variable such as `label_values(job)` only lists values, and `up` may have them all.
-  const labels = [...use.labels.names];
-  if (labels.includes(nameLabel) || !labels.every(knowsLabel)) return true;
-  const up = table.metrics.get("up");
-  const readsUp = use.matchers.every((each) => each.label !== nameLabel || each.matches("up"));
-  if (up === undefined || !readsUp) return true;
-  const listed = new Set(combinationsOf(select(up), labels));
-  return combinationsOf(selected, labels).some((each) => !listed.has(each));
+function isNeverDropped(name: string): boolean {
+  return prometheusMetric.test(name) || healthMetric.test(name);
 }
 
-/** The values of some labels, as one text for each series. */
-function combinationsOf(series: MetricSeries, labels: readonly string[]): readonly string[] {
-  const columns = labels.map((label) => series.column(label));
-  return Array.from({ length: series.count }, (_, row) => columns.map((each) => each[row]).join());
+/** Finds, for each metric, the expressions that could give another result without it. */
+function claimsOf(
+  unread: ReadonlySet<string>,
+  input: DropInput,
+): ReadonlyMap<string, readonly Claim[]> {
+  const { table, readers } = input;
+  const counts = (expression: PlacedExpression): boolean => !isExempt(expression);
+  const unparsed = readers.unparsed
+    .filter(counts)
+    .map((expression) => ({ expression, words: wordsOf(expression.text) }));
+  const claimOf = ({ expression, use }: Reader): Claim => ({
+    expression,
+    isByName: namesOf(use) !== undefined,
+  });
+  const claims = new Map<string, Claim[]>();
+  const listers = new Map<string, readonly Reader[]>();
+  for (const [name, series] of table.metrics) {
+    const waived = readers
+      .waivedOf(name)
+      .filter(({ expression }) => counts(expression))
+      .filter(
+        ({ use, waiver }) => waiver !== "nameless" || selectedBy(use, series, input).count > 0,
+      );
+    const lists = waived.filter((each) => Listings.onlyLists(each, input));
+    listers.set(name, lists);
+    claims.set(name, [
+      ...[...readers.of(name), ...waived.filter((each) => !lists.includes(each))].map(claimOf),
+      ...unparsed
+        .filter(({ words }) => mentions(words, name))
+        .map(({ expression, words }) => ({ expression, isByName: words.has(name) })),
+    ]);
+  }
+
+  const isOpen = (name: string): boolean => unread.has(name) && claims.get(name)?.length === 0;
+  const all = [...table.metrics.values()];
+  const listings = new Listings(
+    all.filter(({ name }) => !isOpen(name)),
+    input,
+  );
+  // Of the metrics that have the same values, the smallest one stays.
+  const open = all.filter(({ name }) => isOpen(name)).sort((one, other) => one.count - other.count);
+  for (const series of open) {
+    const needing = listers.get(series.name)?.filter((each) => listings.needs(each, series)) ?? [];
+    claims.set(series.name, needing.map(claimOf));
+    if (needing.length > 0) listings.keep(series);
+  }
+  return claims;
 }
