@@ -47,8 +47,10 @@ export async function suggestDrops(
   const { output } = context;
   checkFlags(flags);
   const sources = await sourcesOf(context, flags);
-  const { found } = await readersOf(context, { ...flags, "ignore-stored": true });
+  const { found, ages } = await readersOf(context, { ...flags, "ignore-stored": true });
   const readers = await findReaders(found, sources.prometheus);
+  const { unseen = [] } = readers;
+  for (const line of unseen) output.note(`Warning: ${line}`);
   const problems = [
     ...(found?.problems ?? []),
     ...readers.readers.unreadable
@@ -88,21 +90,23 @@ export async function suggestDrops(
     ...keptText(drops),
   ];
   const head = [
+    ...unseen.map((each) => `WARNING: ${each}`),
     ...summary,
     `Checked against ${counted(expressions, "distinct expression")} of these readers:`,
     ...firstOf(origins, 5 * shownLines).map((origin) => `  ${origin}`),
+    ...ages,
     ...warnings.map((each) => `WARNING: ${each}`),
     "",
     pasteHints[spelling],
     ...hints,
   ];
   await output.print(
-    { series, saved, savedByAggregation, expressions, origins, ...drops, warnings },
+    { unseen, series, saved, savedByAggregation, expressions, origins, ...drops, warnings },
     () => formatDrops(metrics, spelling, head),
   );
   for (const { kind, message } of advice.warnings)
     if (kind !== "missing-series" && kind !== "nameless") output.note(`Warning: ${message}`);
-  for (const line of summary) output.note(line);
+  for (const line of [...ages, ...summary]) output.note(line);
 }
 
 /**
