@@ -22,7 +22,7 @@ export interface PastedEntry {
 
 /** @returns Undefined if the text is no relabeling, such as a file of rules. */
 export function readPastedDrops(text: string): PastedDrops | undefined {
-  return readAlloy(text) ?? readYaml(text);
+  return readYaml(text) ?? readAlloy(text);
 }
 
 function readYaml(text: string): PastedDrops | undefined {
@@ -49,11 +49,12 @@ function readYaml(text: string): PastedDrops | undefined {
 }
 
 const alloyString = /"(?:[^"\\\n]|\\.)*"|`[^`]*`/.source;
-const alloyComment = /\/\/.*|\/\*[^]*?\*\//.source;
+// Alloy has no comments with #, but a file of rules may come here.
+const alloyComment = /(?:\/\/|#).*|\/\*[^]*?\*\//.source;
 const alloyToken = new RegExp(`${alloyComment}|${alloyString}|\\w+|\\S`, "g");
 
 function readAlloy(text: string): PastedDrops | undefined {
-  const tokens = [...text.matchAll(alloyToken)].filter(([token]) => !/^\/[/*]/.test(token));
+  const tokens = [...text.matchAll(alloyToken)].filter(([token]) => !/^(?:\/[/*]|#)/.test(token));
   const words = tokens.map(([token]) => token);
   const entries: PastedEntry[] = [];
   for (const [at, word] of words.entries()) {
