@@ -38,6 +38,26 @@ export const aggregatorCatalogue = {
     type: "gauge",
     help: "Input series that rules aggregate. Other series use no memory, and do not count against --max-series.",
   },
+  quorate_aggregator_rule_input_series: {
+    type: "gauge",
+    help: "Series that a rule aggregates, without those that have stopped. M3's rules, and rules beyond the 200 largest, count as (other). Only the leader reports it.",
+    labels: { rule: "text" },
+  },
+  quorate_aggregator_rule_output_series: {
+    type: "gauge",
+    help: "Series that a rule makes of quorate_aggregator_rule_input_series. Only the leader reports it.",
+    labels: { rule: "text" },
+  },
+  quorate_aggregator_saved_series: {
+    type: "gauge",
+    help: "Aggregated series that do not pass through, less the series that are made of them. Only the leader reports it.",
+    labels: { shard_set: "text" },
+  },
+  quorate_aggregator_rule_saving_is_lost: {
+    type: "gauge",
+    help: "1 while a rule no longer saves series, with the new label that keeps its inputs apart. Only the leader reports it.",
+    labels: { rule: "text", label: "text" },
+  },
   quorate_aggregator_unaggregated_series: {
     type: "gauge",
     help: "Series that pass through although a rule matches them, by cause: their type is unknown, they are beyond --max-series, they are late gauges, or they are quantiles or native histograms that the rule cannot aggregate. Only the leader reports it.",

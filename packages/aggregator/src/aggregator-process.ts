@@ -38,6 +38,7 @@ import { httpPeers, peerAccess, peerRoutes } from "./replication/http-peers.ts";
 import type { StateQuery } from "./replication/peers.ts";
 import { keepPresent } from "./replication/presence.ts";
 import { Replica } from "./replication/replica.ts";
+import { SavingsWatch } from "./savings/savings-watch.ts";
 import { KeptFields } from "./storage/kept-fields.ts";
 import {
   encodeTransfer,
@@ -76,9 +77,11 @@ export class AggregatorProcess {
   readonly #inputs: Inputs;
   readonly #status: Status;
   readonly #layout: LayoutWatch;
+  readonly #savings: SavingsWatch;
   #ruleSets: readonly RuleSet[] | undefined;
   readonly #closed = new AbortController();
   #present: Promise<void> | undefined;
+  #countingSavings: Promise<void> | undefined;
   #warnings: readonly string[] = [];
 
   constructor(options: ProgramOptions, dependencies: ProcessDependencies) {
@@ -128,6 +131,14 @@ export class AggregatorProcess {
       peers: httpPeers(client, options.prefix, tls, this.#kept("tickets")),
       receivers: this.#writers.length === 0 ? [nobody] : this.#writers,
     });
+    this.#savings = new SavingsWatch({
+      clock,
+      timers,
+      logger,
+      kept: this.#kept("usual-savings"),
+      aggregation: () => this.#replica.log?.state.aggregation,
+      isLeading: () => this.#replica.leadership !== undefined,
+    });
     const sources = {
       clock,
       replica: this.#replica,
@@ -136,6 +147,7 @@ export class AggregatorProcess {
       labelOf: (metric: string) => leadingLabelOf(this.counting.counts, metric),
       writers: this.#writers,
       room: () => roomOfProcess(options.workers, dependencies.nodeFlags),
+      savings: () => this.#savings.savings,
     };
     this.#status = new Status(options, sources);
     collectProcessMetrics(this.registry);
@@ -178,6 +190,11 @@ export class AggregatorProcess {
     logger.info("Reading the rules in the store", { endpoints });
     await this.#replica.start(url);
     this.counting.start(url);
+    this.#countingSavings = this.#savings
+      .run(this.#closed.signal)
+      .catch((error: unknown) =>
+        logger.error("Cannot count what the rules save", { reason: String(error) }),
+      );
     await this.#inputs.statsd?.start();
     return url;
   }
@@ -188,6 +205,7 @@ export class AggregatorProcess {
     this.#layout.close();
     await this.storeGuard.close();
     await this.counting.close();
+    await this.#countingSavings;
     await this.#inputs.close();
     await this.#replica.close();
     this.#matcher.close();

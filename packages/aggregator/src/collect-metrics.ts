@@ -1,4 +1,4 @@
-import { isOwnedAt, type PoolStatus } from "@quorate/placement";
+import { isOwnedAt, type PoolStatus, type Savings } from "@quorate/placement";
 import type { SkipReason } from "@quorate/samples";
 import type { Instruments } from "@quorate/telemetry";
 import type { aggregatorCatalogue } from "./aggregator-metrics.ts";
@@ -105,6 +105,27 @@ export function collectMetrics(
     i.quorate_aggregator_refused_samples_total.with({ cause }).value = count;
   }
   collectReceivers(i, status);
+  collectSavings(i, sources.savings?.(), String(shardSetNumber ?? ""));
+}
+
+function collectSavings(
+  i: Instruments<typeof aggregatorCatalogue>,
+  savings: Savings | undefined,
+  shardSet: string,
+): void {
+  i.quorate_aggregator_saved_series.clear();
+  i.quorate_aggregator_rule_input_series.clear();
+  i.quorate_aggregator_rule_output_series.clear();
+  i.quorate_aggregator_rule_saving_is_lost.clear();
+  if (savings === undefined) return;
+  i.quorate_aggregator_saved_series.with({ shard_set: shardSet }).set(savings.saved);
+  for (const { rule, inputs, outputs, lostTo } of savings.rules) {
+    i.quorate_aggregator_rule_input_series.with({ rule }).set(inputs);
+    i.quorate_aggregator_rule_output_series.with({ rule }).set(outputs);
+    // Of labels with as many values, any may come first. The alert must keep its labels.
+    const label = lostTo.toSorted().join(", ");
+    if (label !== "") i.quorate_aggregator_rule_saving_is_lost.with({ rule, label }).set(1);
+  }
 }
 
 function collectReceivers(i: Instruments<typeof aggregatorCatalogue>, status: Status): void {

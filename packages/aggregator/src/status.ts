@@ -25,6 +25,8 @@ export interface StatusSources {
   readonly writers: readonly RemoteWriter[];
   /** Returns the limits of the process, which change when its container is resized. */
   readonly room?: () => Room;
+  /** Returns what the rules save; undefined unless this instance leads. */
+  readonly savings?: () => AggregatorStatus["savings"];
 }
 
 /** How long `/status` waits for the store. The doctor waits five seconds for `/status`. */
@@ -85,6 +87,7 @@ export class Status {
       })),
       series: aggregation?.seriesCount,
       outputs: this.#outputs(),
+      savings: this.#sources.savings?.(),
       capacity: this.capacity(),
       passed: this.passed(),
       samples: senders.tally.samples,
