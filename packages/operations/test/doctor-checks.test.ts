@@ -2,7 +2,7 @@
 import type { RouterReport } from "../src/aggregators/routers.ts";
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { AggregatorStatus, RouteStatus } from "@quorate/placement";
+import type { AggregatorStatus, RouteStatus, RuleSaving } from "@quorate/placement";
 import type { AgentReport } from "@quorate/registry";
 import { checkFacts } from "../src/doctor/diagnose.ts";
 import type { Facts } from "../src/doctor/facts/gather.ts";
@@ -148,6 +148,11 @@ const rejecting = (ageMillis: number) =>
 const refusing = (cause: string, ageMillis: number) =>
   aggregator({ refusedSamples: { [cause]: 4 }, lastRefusedMillis: { [cause]: now - ageMillis } });
 
+const saving = (rule: RuleSaving) =>
+  aggregator({
+    savings: { ...rule, saved: rule.inputs - rule.outputs, rules: [rule], history: [] },
+  });
+
 const all = (lines: string) => cluster(...["a", "b", "c"].map((id) => member(id, lines)));
 const unkept = `etcd_debugging_mvcc_compact_revision -1
 grpc_server_started_total{grpc_method="Snapshot"} 0`;
@@ -285,6 +290,8 @@ const cases: readonly (readonly [name: string, facts: Partial<Facts>, codes: str
   ["series without a type", aggregator({ passed: [{ rule: "open", cause: "unknown_type", series: 7, isMissing: false }] }), "series-not-aggregated", /notice.*open.*: 7 series, passed through.*type: gauge/],
   ["series beyond the limit", aggregator({ lastRefusedMillis: { tooManySeries: now }, passed: [{ rule: "mean", cause: "series_limit", series: 7, isMissing: true }] }), "series-not-aggregated", /warning.*missing from its results.*Raise --max-series/],
   ["the metric without a type", aggregator({ passed: [{ rule: "open", cause: "unknown_type", series: 7, metrics: ["open_files"], isMissing: false }] }), "series-not-aggregated", /7 series .such as open_files.*Add the line.*type: counter/],
+  ["a rule that saves", saving({ rule: "sum", inputs: 200, outputs: 1, lostTo: [] }), ""],
+  ["a saving that has gone", saving({ rule: "sum", inputs: 200, outputs: 200, lostTo: ["pod_ip"] }), "saving-lost", /warning.*sum.* makes 200 series of 200, because of pod_ip.*without/],
   ["late gauges", aggregator({ passed: [{ rule: "open", cause: "late", series: 7, isMissing: false }] }), "series-not-aggregated", /notice.*sums are right.*lateness: 15m/],
   ["quantiles", aggregator({ passed: [{ rule: "all", cause: "quantile", series: 7, isMissing: true }] }), "series-not-aggregated", /notice.*Nothing is wrong/],
   ["samples rejected yesterday", refusing("late", day), ""],

@@ -15,6 +15,7 @@ import { roughDuration, timeOf } from "../wording.ts";
 import { checkCapacity } from "./capacity.ts";
 import { checkPassedSeries } from "./passed-series.ts";
 import { checkReplicas, recentMillis } from "./replicas.ts";
+import { checkSavings } from "./savings.ts";
 
 /** The alert `QuorateAggregatorReceiverStale` has the same threshold. */
 const minLagSeconds = 30;
@@ -48,6 +49,7 @@ export function checkAggregators({ aggregators, nowMillis }: Facts): readonly Fi
     ...checkReplicas(all, nowMillis),
     ...checkCapacity(all),
     ...checkPassedSeries(leaders),
+    ...checkSavings(leaders),
     ...findingIfAny(
       [...leaders.flatMap((each) => overdueOf(each, nowMillis)), ...leaders.flatMap(lagOf)],
       {
