@@ -499,3 +499,21 @@ tests:
           - { labels: '{alertname="QuorateRouterReplicaDown", instance="half"}', value: 1 }
           - { labels: '{alertname="QuorateRouterShardSetDown", instance="cut"}', value: 1 }
           - { labels: '{alertname="QuorateLabelExploding"}', value: 1 }
+
+  - name: a lost saving is named with its label, also across a change of leader, unless it is soon back
+    interval: 1m
+    input_series:
+      - series: 'quorate_aggregator_rule_saving_is_lost{instance="a", rule="requests", label="pod_ip"}'
+        values: "1x8 stale"
+      - series: 'quorate_aggregator_rule_saving_is_lost{instance="b", rule="requests", label="pod_ip"}'
+        values: "_x9 1x11"
+      - series: 'quorate_aggregator_rule_saving_is_lost{instance="b", rule="mended", label="node"}'
+        values: "_x9 1x5 stale"
+    promql_expr_test:
+      - expr: count by (alertname, rule, label) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {
+              labels: '{alertname="QuorateRuleSavingLost", rule="requests", label="pod_ip"}',
+              value: 1,
+            }

@@ -221,6 +221,13 @@ groups:
           description: >-
             {{ if eq $labels.cause "unknown_type" }}Add "type: gauge" or "type: counter" to the rule.{{ else }}Raise --max-series, or narrow the rules.{{ end }}
             Until then they pass through, and averages and results with a name of their own lack them.
+      - alert: QuorateRuleSavingLost
+        expr: max by (job, rule, label) (quorate_aggregator_rule_saving_is_lost) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The rule {{ $labels.rule }} no longer saves series, because of the new label {{ $labels.label }}"
+          description: If nothing reads the label, add it to the rule's "without". quoratectl doctor shows how many series it costs.
       - alert: QuorateBudgetExceeded
         expr: max by (job, budget, pool, metric, label) (quorate_aggregator_budget_exceeded) > 0
         labels: { severity: warning }
