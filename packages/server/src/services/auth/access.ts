@@ -30,6 +30,12 @@ import { anyAuthRevision, type UserLine } from "./user-proposal.ts";
 /** If more than this many users have invalidated tokens, all users must sign in again. */
 const maxSignedOut = 10_000;
 
+/**
+ * Precedes the hash of a token that ends, in the log entry that otherwise announces one. No hash
+ * begins like this, so a member of an earlier release notes a token that nobody can have.
+ */
+const endMark = "-";
+
 /** How users are known. */
 export interface AccessOptions {
   /** The issuer of JSON web tokens; undefined if simple tokens are used. */
@@ -107,7 +113,8 @@ export class Access implements AuthListener {
   }
 
   signedIn(user: string, tokenHash: string): void {
-    this.#tokens.add(tokenHash, user);
+    if (tokenHash.startsWith(endMark)) this.#tokens.end(tokenHash.slice(endMark.length));
+    else this.#tokens.add(tokenHash, user);
   }
 
   signedOut(user: string | undefined): void {
@@ -238,6 +245,12 @@ export class Access implements AuthListener {
     const token = this.#options.jwt.issue(marked, this.#clock.wallMillis(), this.#cluster);
     if (token === undefined) throw new ServiceError("token-key-verify-only");
     return { token, announcement: undefined };
+  }
+
+  /** What all members must know to end a token; undefined unless it is a valid simple token. */
+  endOfToken(token: string): AuthenticateRequest | undefined {
+    const name = this.#tokens.userOf(token);
+    return name === undefined ? undefined : { name, password: endMark + hashOfToken(token) };
   }
 
   /**

@@ -7,6 +7,7 @@ import {
   PermissionType,
   type ResponseHeaderInit,
   services,
+  type User,
 } from "@quorate/api";
 import { type RpcMethod, StatusCode } from "@quorate/grpc";
 import { encodeAuthChange, rootName, type AuthChange } from "@quorate/state-machine";
@@ -62,6 +63,7 @@ export function authMethods(context: ServiceContext): readonly RpcMethod[] {
     changing(context, auth.userChangePassword, async (request) => {
       const hashedPassword = await newHash(context, request);
       const { name } = request;
+      if (hashedPassword !== "") await checkTakesPassword(context, name);
       return { method: "userChangePassword", request: { name, password: "", hashedPassword } };
     }),
     changing(context, auth.userDelete, (request) => ({ method: "userDelete", request })),
@@ -119,6 +121,18 @@ function checkLength(name: string): void {
   });
 }
 
+/** etcd confirms a password for a user who was added without one, and does not store it. */
+async function checkTakesPassword(context: ServiceContext, name: string): Promise<void> {
+  await new Promise<void>((resolve, reject) => whenLinearizable(context, reject, resolve));
+  if (context.member.state.auth.users.get(name)?.options?.noPassword !== true) return;
+  throw new ServiceError("invalid-auth-management", {
+    code: StatusCode.FAILED_PRECONDITION,
+    message:
+      "etcdserver: this user was added without a password, and signs in by certificate only; " +
+      "delete the user, and add it again with a password",
+  });
+}
+
 /** bcrypt's hash, which a client may also have made itself. Without either nobody can sign in. */
 async function newHash(
   { access }: ServiceContext,
@@ -134,6 +148,10 @@ async function newHash(
   return hash.toString("utf8");
 }
 
+/**
+ * Gives a token to a user. etcd's API has no call that ends one, so a request with no name, and a
+ * token as its password, does that. Its response has no token.
+ */
 async function signIn(
   context: ServiceContext,
   request: AuthenticateRequest,
@@ -142,14 +160,13 @@ async function signIn(
 ): Promise<void> {
   await new Promise<void>((resolve, reject) => whenLinearizable(context, reject, resolve));
   const { access, member } = context;
-  const { users, revision } = member.state.auth;
-  const user = users.get(request.name);
-  if (user?.options?.noPassword === true) throw new ServiceError("no-password-user");
-  const hash = Buffer.from(user?.password ?? []).toString("utf8");
-  if (!(await access.passwords.isRight(request.password, hash)) || user === undefined)
-    throw new ServiceError("authentication-failed");
-  const identity = { user: request.name, authRevision: revision };
-  const { token, announcement } = access.createToken(identity, user);
+  const { revision } = member.state.auth;
+  const ending = request.name === "" ? access.endOfToken(request.password) : undefined;
+  const identity = { user: (ending ?? request).name, authRevision: revision };
+  const { token, announcement } =
+    ending === undefined
+      ? access.createToken(identity, await userWithPassword(context, request))
+      : { token: "", announcement: ending };
   if (announcement === undefined) {
     reply.ok({ header: headerOf(context), token });
     return;
@@ -169,6 +186,19 @@ async function signIn(
       reply.ok({ header: headerOf(context, header.revision), token });
     },
   });
+}
+
+/** @throws ServiceError unless the request has the name and the password of a user. */
+async function userWithPassword(
+  { access, member }: ServiceContext,
+  { name, password }: AuthenticateRequest,
+): Promise<User> {
+  const user = member.state.auth.users.get(name);
+  if (user?.options?.noPassword === true) throw new ServiceError("no-password-user");
+  const hash = Buffer.from(user?.password ?? []).toString("utf8");
+  if (!(await access.passwords.isRight(password, hash)) || user === undefined)
+    throw new ServiceError("authentication-failed");
+  return user;
 }
 
 function readingMethods(context: ServiceContext): readonly RpcMethod[] {

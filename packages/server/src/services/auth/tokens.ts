@@ -104,6 +104,11 @@ export class SimpleTokens {
     return found.user;
   }
 
+  /** Ends one token. */
+  end(hash: string): void {
+    this.#tokens.delete(hash);
+  }
+
   /** @param user - Undefined: all. */
   remove(user: string | undefined): void {
     for (const [hash, token] of this.#tokens)
