@@ -8,7 +8,7 @@ import { connect, toBytes } from "@quorate/client";
 import { ChildProgram } from "../support/child-program.ts";
 import { startStore } from "../support/store.ts";
 
-test("the console lists the keys of an etcd, without users and with them", async () => {
+test("the console lists the keys of an etcd, without users and with them, and tries a new password", async () => {
   await using cluster = await startStore("etcd", 1, { flags: ["--bcrypt-cost=4"] });
   const { endpoint } = cluster.member(0);
   await using client = connect({ endpoints: endpoint });
@@ -36,4 +36,18 @@ test("the console lists the keys of an etcd, without users and with them", async
   await auth.authEnable({});
   assert.equal(await keys(), 401);
   assert.deepEqual(await keys({ authorization: `Basic ${btoa("ann:pass")}` }), ["open"]);
+
+  const change = (body: object): Promise<Response> =>
+    fetch(`${url}api/users`, {
+      method: "POST",
+      headers: { authorization: `Basic ${btoa("root:pass")}` },
+      body: JSON.stringify(body),
+    });
+  assert.equal((await change({ action: "add-user", user: "cert", password: "" })).status, 200);
+  const refused = await change({ action: "set-password", user: "cert", password: "new" });
+  assert.match(await refused.text(), /was added without a password.*add it again/);
+  assert.equal(
+    (await change({ action: "set-password", user: "ann", password: "new" })).status,
+    200,
+  );
 });

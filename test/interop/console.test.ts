@@ -350,6 +350,8 @@ describe("the console", () => {
     await see("1 appear");
     await see("alerts.yaml:1");
     await checkAccessible();
+    await replaceText(editor, rule("by"));
+    await page.getByLabel("Result").waitFor({ state: "detached" });
     for (const [version, text] of [
       [2, rule("without")],
       [3, rule("by")],
@@ -480,7 +482,24 @@ describe("the console", () => {
       perm: { permType: 0, key: root, rangeEnd: prefixEnd(root) },
     });
     await see("are left out");
+    await open("keys?view=new");
+    await page.getByLabel("Value").fill("unsaved");
+    await follow("Cluster");
     await press("Sign out");
+    await see('You have not saved the form "New key"');
+    await press("Cancel");
+    await page.goBack();
+    assert.equal(await page.getByLabel("Value").inputValue(), "unsaved");
+    const token = await page.evaluate<string>("sessionStorage.token");
+    await press("Sign out");
+    await press("Discard and sign out");
     await see("Sign in to Quorate");
+    for (const endpoint of cluster.endpoints) {
+      await using direct = connect({ endpoints: endpoint });
+      await using former = direct.withToken(token);
+      // A linearizable read makes the member apply the sign-out.
+      await former.get("team/shop/limit").catch(() => undefined);
+      await assert.rejects(former.get("team/shop/limit"), { code: "invalid-auth-token" }, endpoint);
+    }
   });
 });

@@ -47,21 +47,20 @@ export function AdviceReview({ proposal, readers, onDone, onClose }: ReviewProps
   const breaksStored = result !== undefined && breaksReaders(result.preview);
   const isRefused =
     breaksStored || (broken > 0 && !proposal.mayBreak) || (result?.dryRun.colliding.count ?? 0) > 0;
-  const apply = (reason: string): void =>
-    action.run(async () => {
-      const { text, preview } = result ?? {};
-      const { namespace, version, readersHash } = preview ?? {};
-      const { scrapeIntervalSeconds, queryOffsetSeconds } = readers;
-      const body = { namespace, version, readersHash, text, reason };
-      const timing = { scrapeIntervalSeconds, queryOffsetSeconds };
-      onDone(await post<AppliedFile>("rules/apply", { ...body, ...timing }));
-    });
+  const apply = async (reason: string): Promise<void> => {
+    const { text, preview } = result ?? {};
+    const { namespace, version, readersHash } = preview ?? {};
+    const { scrapeIntervalSeconds, queryOffsetSeconds } = readers;
+    const body = { namespace, version, readersHash, text, reason };
+    const timing = { scrapeIntervalSeconds, queryOffsetSeconds };
+    onDone(await post<AppliedFile>("rules/apply", { ...body, ...timing }));
+  };
   const isBusy = action.isBusy || review.isBusy || result === undefined || isRefused;
   return (
     <ConfirmDialog
       title={`Apply ${counted(proposal.rules.length, "rule")}?`}
       verb={proposal.isUnread || broken > 0 ? "Apply anyway" : "Apply"}
-      action={{ error: action.error ?? review.error, isBusy }}
+      action={{ ...action, error: action.error ?? review.error, isBusy }}
       onConfirm={(field) => apply(field("reason"))}
       onClose={onClose}
     >

@@ -6,7 +6,7 @@ import type { VNode } from "preact";
 import type { AggregatorView, RouterView } from "../api.ts";
 import { numberText } from "./format.ts";
 import { useLive } from "./live.ts";
-import { Badge, Card, Empty, Heading, Loaded, Table } from "./parts.tsx";
+import { Badge, Card, Empty, Heading, Loaded, Notice, Table } from "./parts.tsx";
 import { useRates } from "./rates.ts";
 import { SampleFlow, countersOf } from "./sample-flow.tsx";
 
@@ -30,8 +30,16 @@ export function AggregatorsPage(): VNode {
                 Aggregators apply the rules to the samples that Prometheus sends them.
               </Empty>
             );
+          const lost = instances.filter(({ error }) => error !== undefined);
           return (
             <>
+              {lost.length > 0 && (
+                <Notice tone="bad">
+                  No response from {lost.map(({ id, url }) => id ?? url).join(", ")}. A replica that
+                  is down cannot take over: start it again. If it is gone for good, the doctor on
+                  the page Overview says how to forget it.
+                </Notice>
+              )}
               {shardSets
                 .toSorted((a, b) => a - b)
                 .map((shardSet) => (
@@ -51,7 +59,9 @@ export function AggregatorsPage(): VNode {
           );
         }}
       </Loaded>
-      {routers.data?.[0] && <Routers routers={routers.data} rateOf={routerRateOf} />}
+      {routers.data?.[0] && (
+        <Loaded live={routers}>{(all) => <Routers routers={all} rateOf={routerRateOf} />}</Loaded>
+      )}
     </>
   );
 }
@@ -67,7 +77,7 @@ function Instances({ instances }: { instances: readonly AggregatorView[] }): VNo
         {instances.map((instance) => {
           const { url, id, shardSet, error, state = "no response", series } = instance;
           return (
-            <tr key={url}>
+            <tr key={`${id} ${url}`}>
               <Program id={id} url={url} />
               <td>
                 <Badge tone={error === undefined ? (state === "leader" ? "good" : "plain") : "bad"}>

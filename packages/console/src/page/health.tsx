@@ -92,7 +92,7 @@ export function MaintenanceButton(props: {
   onChange: () => void;
 }): VNode {
   const { node, id, isInMaintenance, onChange } = props;
-  const ending = useAction();
+  const ending = useAction([isInMaintenance]);
   const set = (reason: string | null): Promise<void> =>
     post("maintenance", { node, id, reason }).then(onChange);
   if (isInMaintenance)

@@ -3,19 +3,10 @@ import type { VNode } from "preact";
 import { useEffect, useMemo, useState } from "preact/hooks";
 import type { KeyHistory, KeyVersion } from "../api.ts";
 import { draftHook } from "./drafts.ts";
+import { Form } from "./form.tsx";
 import { bytesText } from "./format.ts";
 import { type Live, useAction, useLive } from "./live.ts";
-import {
-  ConfirmDialog,
-  Card,
-  Countdown,
-  Failure,
-  Form,
-  Lines,
-  Loaded,
-  Notice,
-  Tabs,
-} from "./parts.tsx";
+import { ConfirmDialog, Card, Countdown, Failure, Lines, Loaded, Notice, Tabs } from "./parts.tsx";
 import type { Place } from "./place.ts";
 import { get, post, RequestError, withQuery } from "./requests.ts";
 import {
@@ -31,7 +22,9 @@ import {
 } from "./values.ts";
 
 const formNames = { json: "JSON", text: "Text", hex: "Hex" } as const;
-const useDraft = draftHook<{ readonly base: KeyVersion; readonly typed: string }>();
+const useDraft = draftHook<{ readonly base: KeyVersion; readonly typed: string }>(
+  (name) => `the key ${name}`,
+);
 
 interface KeyProps {
   readonly name: string;
@@ -43,12 +36,11 @@ export function KeyPane({ place, name }: { place: Place; name: string }): VNode 
   const [draft] = useDraft(name);
   const [edited, setEdited] = useState(draft?.base);
   const [deleted, setDeleted] = useState<KeyVersion | undefined>(undefined);
-  const deletion = useAction();
-  const remove = ({ modRevision }: KeyVersion): void =>
-    deletion.run(async () => {
-      await post("key", { key: name, modRevision, value: null });
-      location.assign(place.with({ key: "" }));
-    });
+  const deletion = useAction([deleted]);
+  const remove = async ({ modRevision }: KeyVersion): Promise<void> => {
+    await post("key", { key: name, modRevision, value: null });
+    location.assign(place.with({ key: "" }));
+  };
   const present = live.data ?? undefined;
   const controls = present !== undefined && edited === undefined && (
     <>
@@ -131,15 +123,18 @@ export function KeyPane({ place, name }: { place: Place; name: string }): VNode 
 /** The form for a key that does not exist yet. */
 export function NewKey({ place }: { place: Place }): VNode {
   const action = useAction();
-  const create = (key: string, text: string): void =>
-    action.run(async () => {
-      await post("key", { key, modRevision: 0, value: encoded(text, "text") });
-      location.assign(place.with({ key, view: "" }));
-    });
+  const create = async (key: string, text: string): Promise<void> => {
+    await post("key", { key, modRevision: 0, value: encoded(text, "text") });
+    location.assign(place.with({ key, view: "" }));
+  };
   return (
     <Card title="New key">
       <div class="padded">
-        <Form onSubmit={(field) => create(field("key"), field("value").replaceAll("\r\n", "\n"))}>
+        <Form
+          name="New key"
+          action={action}
+          onSubmit={(field) => create(field("key"), field("value").replaceAll("\r\n", "\n"))}
+        >
           <label>
             Key
             <input name="key" class="code" required defaultValue={place.get("prefix")} />
@@ -150,6 +145,7 @@ export function NewKey({ place }: { place: Place }): VNode {
           </label>
           <Failure of={action} />
           <div class="controls">
+            <button type="reset">Discard</button>
             <button class="primary" disabled={action.isBusy}>
               Create
             </button>
@@ -269,7 +265,7 @@ function History({ name, live, place }: KeyProps & { place: Place }): VNode {
   const modRevision = live.data?.modRevision ?? 0;
   const history = useAction<KeyHistory>();
   const change = useAction<{ revision: number; value: string; text: string }>();
-  const restoring = useAction();
+  const restoring = useAction([place.get("revision")]);
   useEffect(() => history.run(() => get(withQuery("key/history", { key: name }))), [modRevision]);
   const { versions = [], end = "created" } = history.result ?? {};
   const at = Math.max(

@@ -115,18 +115,26 @@ export interface Action<Result> {
   run(work: () => Promise<Result>): void;
 }
 
-/** Tracks an operation that the user starts, such as saving a key. */
-export function useAction<Result = void>(): Action<Result> {
+/**
+ * Tracks an operation that the user starts, such as saving a key.
+ *
+ * @param basis - All that the outcome depends on. The outcome is only given while these values are
+ *   the ones that the operation began with, so that no verdict outlives its cause.
+ */
+export function useAction<Result = void>(basis: readonly unknown[] = []): Action<Result> {
   const idle = { result: undefined, error: undefined, isBusy: false };
-  const [state, setState] = useState<Omit<Action<Result>, "run">>(idle);
+  type State = Omit<Action<Result>, "run"> & { readonly basis: readonly unknown[] };
+  const [state, setState] = useState<State>({ ...idle, basis });
   const last = useRef<unknown>(undefined);
+  const holds = (earlier: State): boolean =>
+    earlier.basis.every((value, at) => Object.is(value, basis[at]));
   const run = (work: () => Promise<Result>): void => {
     last.current = work;
-    setState((before) => ({ ...before, isBusy: true }));
+    setState((before) => ({ ...(holds(before) ? before : idle), basis, isBusy: true }));
     work().then(
-      (result) => last.current === work && setState({ ...idle, result }),
-      (error: Error) => last.current === work && setState({ ...idle, error }),
+      (result) => last.current === work && setState({ ...idle, basis, result }),
+      (error: Error) => last.current === work && setState({ ...idle, basis, error }),
     );
   };
-  return { ...state, run };
+  return { ...(holds(state) ? state : idle), run };
 }

@@ -4,16 +4,17 @@ import { useEffect, useState } from "preact/hooks";
 import { AccessPage } from "./access.tsx";
 import { AggregatorsPage } from "./aggregators.tsx";
 import { ClusterPage } from "./cluster.tsx";
-import { reloadWithoutDrafts } from "./drafts.ts";
+import { reloadWithoutDrafts, unsavedEdits } from "./drafts.ts";
 import { keepFocus } from "./focus.ts";
+import { Form } from "./form.tsx";
 import { KeysPage } from "./keys.tsx";
 import { useAction } from "./live.ts";
 import { NodesPage } from "./nodes.tsx";
 import { OverviewPage } from "./overview.tsx";
-import { ClusterName, Failure, Form } from "./parts.tsx";
+import { ClusterName, ConfirmDialog, Failure, Notice } from "./parts.tsx";
 import { linkTo, usePlace } from "./place.ts";
 import { QueuesPage } from "./queues.tsx";
-import { currentUser, sessionEvents, signIn, signOut } from "./requests.ts";
+import { currentUser, sessionEvents, signIn, signOut, signOutProblem } from "./requests.ts";
 import { RulesPage } from "./rules.tsx";
 import { SavingsPage } from "./savings.tsx";
 import { ServicesPage } from "./services.tsx";
@@ -67,10 +68,12 @@ function Console(): VNode {
     <>
       {isDenied && (
         <SignIn
-          onDone={() => (user === currentUser() ? setDenied(false) : reloadWithoutDrafts())}
+          onDone={() =>
+            user === null || user === currentUser() ? setDenied(false) : reloadWithoutDrafts()
+          }
         />
       )}
-      <div class="frame" hidden={isDenied}>
+      <div key={user} class="frame" hidden={isDenied}>
         <header class="side">
           <a class="brand" href={linkTo("overview")}>
             <img src="icon.svg" alt="" />
@@ -89,7 +92,7 @@ function Console(): VNode {
           </nav>
           <div class="who">
             <span>{user ?? location.host}</span>
-            {user !== null && <button onClick={signOut}>Sign out</button>}
+            {user !== null && <SignOut />}
           </div>
         </header>
         <main class="stack">
@@ -100,20 +103,59 @@ function Console(): VNode {
   );
 }
 
+/** Signs out. If that would lose an edit, it asks first, while the user is still signed in. */
+function SignOut(): VNode {
+  const action = useAction();
+  const [isAsking, setAsking] = useState(false);
+  const leave = (): Promise<void> => signOut().then(reloadWithoutDrafts);
+  return (
+    <>
+      <button
+        disabled={action.isBusy}
+        onClick={() => (unsavedEdits().length > 0 ? setAsking(true) : action.run(leave))}
+      >
+        Sign out
+      </button>
+      {isAsking && (
+        <ConfirmDialog
+          title="Sign out without saving?"
+          verb="Discard and sign out"
+          action={action}
+          onConfirm={leave}
+          onClose={() => setAsking(false)}
+        >
+          <p>You have not saved {unsavedEdits().join(", ")}.</p>
+        </ConfirmDialog>
+      )}
+    </>
+  );
+}
+
 function SignIn({ onDone }: { onDone: () => void }): VNode {
   const action = useAction();
+  const unsaved = currentUser() === null ? [] : unsavedEdits();
   return (
     <main class="card sign-in">
       <Form
-        onSubmit={(field) =>
-          action.run(() => signIn(field("user").trim(), field("password")).then(onDone))
-        }
+        action={action}
+        onSubmit={(field) => signIn(field("user").trim(), field("password")).then(onDone)}
       >
         <h1 class="brand">
           <img src="icon.svg" alt="" />
           Sign in to Quorate
         </h1>
         {currentUser() !== null && <p class="quiet">Your session has ended.</p>}
+        {unsaved.length > 0 && (
+          <Notice tone="warn">
+            You have not saved {unsaved.join(", ")}. Sign in as {currentUser()} to keep that.
+          </Notice>
+        )}
+        {signOutProblem() !== null && (
+          <Notice tone="info">
+            This tab has forgotten your token, but a copy of it may work until it expires.{" "}
+            {signOutProblem()}
+          </Notice>
+        )}
         <label>
           User
           <input

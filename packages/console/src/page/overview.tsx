@@ -80,6 +80,7 @@ export function OverviewPage(): VNode {
           <a href={linkTo("savings")}>See the conflicts</a>
         </Notice>
       )}
+      <Maintenance nodes={hosts?.counts} instances={catalog?.counts} />
       <Findings live={doctor} isTroubled={isTroubled} />
       {failing.length > 0 && (
         <Card title="Failing services" aside={<a href={linkTo("services")}>All services</a>}>
@@ -104,12 +105,31 @@ function PassingFigure({
   counts: HealthCounts | undefined;
   link: string;
 }): VNode {
-  const { passing = 0, warning = 0, critical = 0 } = counts ?? {};
-  const tone = critical > 0 ? "bad" : warning > 0 ? "warn" : passing > 0 ? "good" : "plain";
+  const { passing = 0, warning = 0, critical = 0, maintenance = 0 } = counts ?? {};
+  const calm = maintenance > 0 ? "info" : passing > 0 ? "good" : "plain";
+  const tone = critical > 0 ? "bad" : warning > 0 ? "warn" : calm;
   return (
     <Figure name={`${noun} passing`} tone={tone} link={link}>
       {counts === undefined ? "–" : `${numberText(passing)} of ${numberText(sumOf(counts))}`}
     </Figure>
+  );
+}
+
+/** Maintenance is no problem for the doctor, but it takes instances out of service. */
+function Maintenance(
+  counts: Record<"nodes" | "instances", HealthCounts | undefined>,
+): VNode | null {
+  const nodes = counts.nodes?.maintenance ?? 0;
+  const instances = counts.instances?.maintenance ?? 0;
+  if (nodes + instances === 0) return null;
+  const filter = { health: "maintenance" };
+  return (
+    <Notice tone="info">
+      In maintenance, and not found by clients:{" "}
+      {nodes > 0 && <a href={linkTo("nodes", filter)}>{counted(nodes, "node")}</a>}
+      {nodes > 0 && instances > 0 && " and "}
+      {instances > 0 && <a href={linkTo("services", filter)}>{counted(instances, "instance")}</a>}.
+    </Notice>
   );
 }
 

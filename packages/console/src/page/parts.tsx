@@ -2,6 +2,7 @@
 import type { ComponentChildren, VNode } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { ClusterIdentity, LeaseView, Page } from "../api.ts";
+import { Form, type FormProps } from "./form.tsx";
 import { dateText, durationText, numberText } from "./format.ts";
 import { type Action, type Live, useAction, useLive, useNow } from "./live.ts";
 import { type Place, placeOf } from "./place.ts";
@@ -314,15 +315,17 @@ interface ConfirmDialogProps extends Parent {
   readonly title: string;
   /** The label of the confirming button. */
   readonly verb: string;
-  readonly action: Pick<Action<unknown>, "error" | "isBusy">;
-  /** Called on confirmation, with a function that gets a field's text by its name. */
-  onConfirm(field: (name: string) => string): void;
+  /** What the dialog acts on, where its title does not say so. */
+  readonly label?: string;
+  readonly action: Pick<Action<void>, "error" | "isBusy" | "run">;
+  readonly onConfirm: FormProps["onSubmit"];
   onClose(): void;
 }
 
-/** A dialog that asks for confirmation before a change. */
+/** A dialog that asks for confirmation before a change. Only "Cancel" discards what was typed. */
 export function ConfirmDialog({
   title,
+  label = title,
   verb,
   action,
   onConfirm,
@@ -339,12 +342,12 @@ export function ConfirmDialog({
   }, []);
   return (
     <dialog ref={dialog} onClose={onClose} aria-label={title}>
-      <Form onSubmit={onConfirm}>
+      <Form name={label} action={action} onSubmit={onConfirm}>
         <h2>{title}</h2>
         {children}
         <Failure of={action} />
         <div class="controls">
-          <button type="button" onClick={() => dialog.current?.close()}>
+          <button type="reset" onClick={() => dialog.current?.close()}>
             Cancel
           </button>
           <button class="primary" disabled={action.isBusy}>
@@ -385,7 +388,7 @@ function ChangeDialog(props: DialogButtonProps & { onClose(): void }): VNode {
     <ConfirmDialog
       {...props}
       action={action}
-      onConfirm={(field) => action.run(() => props.onConfirm(field).then(props.onClose))}
+      onConfirm={(field) => props.onConfirm(field).then(props.onClose)}
     />
   );
 }
@@ -398,28 +401,6 @@ export function Tags({ tags }: { tags: readonly string[] }): VNode {
         <span title={tag}>{tag}</span>
       ))}
     </span>
-  );
-}
-
-/**
- * A form that is handled in the page instead of being submitted. The handler can get each field's
- * text by its name.
- */
-export function Form({
-  onSubmit,
-  children,
-}: Parent & { onSubmit: ConfirmDialogProps["onConfirm"] }): VNode {
-  return (
-    <form
-      class="stack"
-      onSubmit={(event) => {
-        event.preventDefault();
-        const data = new FormData(event.currentTarget);
-        onSubmit((name) => String(data.get(name) ?? ""));
-      }}
-    >
-      {children}
-    </form>
   );
 }
 

@@ -14,6 +14,7 @@ export class RequestError extends Error {
 export type Parameters = Readonly<Record<string, string | number | undefined>>;
 
 const responseMillis = 60_000;
+const signOutMillis = 10_000;
 /** The time limit for a request that goes through all sampled series. */
 export const analysisMillis = 300_000;
 
@@ -31,6 +32,7 @@ export function currentUser(): string | null {
 /** Gets a token, and keeps it for this tab. @throws {@link RequestError} */
 export async function signIn(user: string, password: string): Promise<void> {
   const { token } = await post<{ token: string }>("sign-in", { user, password });
+  sessionStorage.removeItem("sign-out");
   sessionStorage.setItem("user", user);
   sessionStorage.setItem("token", token);
 }
@@ -60,10 +62,19 @@ export async function postAccessChange<Result>(
   }
 }
 
-/** Forgets the user's token and name. */
-export function signOut(): void {
+/** Has the store end the user's token, and forgets the token and the name in any case. */
+export async function signOut(): Promise<void> {
+  const problem = await post<{ hasEnded: boolean }>("sign-out", {}, signOutMillis).then(
+    ({ hasEnded }) => (hasEnded ? undefined : "This store cannot end a token early."),
+    (error: Error) => error.message,
+  );
   sessionStorage.clear();
-  location.reload();
+  if (problem !== undefined) sessionStorage.setItem("sign-out", problem);
+}
+
+/** Why the token of the last user of this tab has not ended; null if it has. */
+export function signOutProblem(): string | null {
+  return sessionStorage.getItem("sign-out");
 }
 
 /** A path with its parameters. */

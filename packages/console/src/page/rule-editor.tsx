@@ -26,7 +26,8 @@ const example = `rules:
 const noProblems: readonly RuleProblem[] = [];
 const typingMillis = 300;
 const shownProblems = 20;
-const useDraft = draftHook<RuleText>();
+const useDraft = draftHook<RuleText>((namespace) => `the rules of "${namespace}"`);
+const useSeries = draftHook<string>();
 
 interface Edited {
   readonly namespace: string;
@@ -47,16 +48,18 @@ export function RuleEditor({
   const [draft, setDraft] = useDraft(namespace);
   const [applied, setApplied] = useState<AppliedFile | undefined>(undefined);
   const [isAsking, setAsking] = useState(false);
-  const problems = useAction<readonly RuleProblem[]>();
   useEffect(() => stored.run(() => get(withQuery("rules/text", { namespace }))), [version]);
   const { text, version: base } = draft ?? stored.result ?? { text: "", version };
+  const problems = useAction<readonly RuleProblem[]>([text]);
+  const validate = (): void => problems.run(() => post("rules/validate", { namespace, text }));
   useEffect(() => {
-    const validate = async (): Promise<readonly RuleProblem[]> =>
-      text.trim() === "" ? [] : post("rules/validate", { namespace, text });
-    const timer = setTimeout(() => problems.run(validate), typingMillis);
+    // A namespace without rules has no text, which is no mistake.
+    if (text === "" && draft === undefined) return undefined;
+    const timer = setTimeout(validate, typingMillis);
     return () => clearTimeout(timer);
   }, [text]);
-  const type = (typed: string): void => setDraft({ text: typed, version: base });
+  const type = (typed: string): void =>
+    setDraft(typed === stored.result?.text ? undefined : { text: typed, version: base });
   const finish = (outcome: AppliedFile): void => {
     stored.run(async () => {
       const result = await get<RuleText>(withQuery("rules/text", { namespace }));
@@ -101,16 +104,19 @@ export function RuleEditor({
           <Code
             text={text}
             isReady={stored.result !== undefined}
-            problems={problems.result ?? noProblems}
+            problems={problems.result}
             onInput={type}
           />
           {problems.error && (
             <div class="padded">
-              <Failure of={problems} />
+              <Notice tone="bad">
+                This text is not checked. {problems.error.message}{" "}
+                <button onClick={validate}>Check again</button>
+              </Notice>
             </div>
           )}
         </Card>
-        <Trial namespace={namespace} text={text} />
+        <Trial namespace={namespace} text={text} version={version} />
       </div>
       {isAsking && (
         <Review
@@ -129,12 +135,14 @@ interface CodeProps {
   readonly text: string;
   /** Whether the stored text has been read. */
   readonly isReady: boolean;
-  readonly problems: readonly RuleProblem[];
+  /** The problems of this very text; undefined until it has been checked. */
+  readonly problems: readonly RuleProblem[] | undefined;
   onInput(text: string): void;
 }
 
 /** The text editor, and its problems below. Each problem leads to its place. */
-function Code({ text, isReady, problems, onInput }: CodeProps): VNode {
+function Code({ text, isReady, problems: found, onInput }: CodeProps): VNode {
+  const problems = found ?? noProblems;
   const host = useRef<HTMLDivElement>(null);
   const latest = useRef(onInput);
   latest.current = onInput;
@@ -167,7 +175,7 @@ function Code({ text, isReady, problems, onInput }: CodeProps): VNode {
       <Failure of={loading} />
       <div class="editor" ref={host} />
       <div class="problems" role="status">
-        {problems.length === 0 && text.trim() !== "" && <Badge tone="good">no problems</Badge>}
+        {found?.length === 0 && <Badge tone="good">no problems</Badge>}
         {problems.slice(0, shownProblems).map((problem) => (
           <button onClick={() => goTo(problem)}>
             <Badge tone={problem.severity === "error" ? "bad" : "warn"}>{problem.severity}</Badge>
@@ -186,15 +194,16 @@ function Code({ text, isReady, problems, onInput }: CodeProps): VNode {
 }
 
 /** Explains series, or makes a dry run, with the rules in the editor. */
-function Trial({ namespace, text }: Edited): VNode {
-  const [series, setSeries] = useState("");
-  const files = useRef<HTMLInputElement>(null);
-  const offset = useRef<HTMLInputElement>(null);
-  const action = useAction<DryRunResult | readonly SeriesExplanation[]>();
+function Trial({ namespace, text, version }: Edited & { version: number }): VNode {
+  const [series = "", setSeries] = useSeries(namespace);
+  const [files, setFiles] = useState<readonly File[]>([]);
+  const [offset, setOffset] = useState("");
+  const basis = [text, version, series, files, offset];
+  const action = useAction<DryRunResult | readonly SeriesExplanation[]>(basis);
   const explain = (): void => action.run(() => post("rules/explain", { namespace, text, series }));
   const dryRun = (): void =>
     action.run(async () => {
-      const read = [...(files.current?.files ?? [])].map(async (file) => ({
+      const read = files.map(async (file) => ({
         name: file.name,
         text: await file.text(),
       }));
@@ -203,7 +212,7 @@ function Trial({ namespace, text }: Edited): VNode {
         text,
         series,
         dashboards: await Promise.all(read),
-        queryOffsetSeconds: Number(offset.current?.value ?? 0),
+        queryOffsetSeconds: Number(offset),
       });
     });
   return (
@@ -222,11 +231,21 @@ function Trial({ namespace, text }: Edited): VNode {
         </label>
         <label>
           Dashboards and alerts that a dry run checks beside the stored ones
-          <input ref={files} type="file" multiple />
+          <input
+            type="file"
+            multiple
+            onChange={(event) => setFiles([...(event.currentTarget.files ?? [])])}
+          />
         </label>
         <label>
           Prometheus' rule_query_offset, in seconds
-          <input ref={offset} type="number" min={0} max={86_400} placeholder="0" />
+          <input
+            type="number"
+            min={0}
+            max={86_400}
+            placeholder="0"
+            onInput={(event) => setOffset(event.currentTarget.value)}
+          />
         </label>
         <div class="controls">
           {action.isBusy && (
@@ -262,19 +281,18 @@ function Review(
   // A failure to apply may mean that the preview is outdated.
   useEffect(() => preview.run(() => post("rules/preview", { namespace, text })), [action.error]);
   const { readersHash } = preview.result ?? {};
-  const apply = (reason: string): void =>
-    action.run(async () => {
-      onDone(
-        await post<AppliedFile>("rules/apply", { namespace, text, version, reason, readersHash }),
-      );
-    });
+  const apply = async (reason: string): Promise<void> => {
+    onDone(
+      await post<AppliedFile>("rules/apply", { namespace, text, version, reason, readersHash }),
+    );
+  };
   const isRefused = preview.result !== undefined && breaksReaders(preview.result);
   const isBusy = action.isBusy || preview.isBusy || preview.result === undefined || isRefused;
   return (
     <ConfirmDialog
       title={`Apply to ${namespace}?`}
       verb="Apply"
-      action={{ error: action.error ?? preview.error, isBusy }}
+      action={{ ...action, error: action.error ?? preview.error, isBusy }}
       onConfirm={(field) => apply(field("reason"))}
       onClose={onClose}
     >

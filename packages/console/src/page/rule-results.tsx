@@ -1,7 +1,14 @@
 /** Renders the results of operations on rules: changes, explanations and dry runs. */
 import type { VNode } from "preact";
-import type { AppliedFile, ChangedRule, DryRunResult, SeriesExplanation } from "../api.ts";
+import type {
+  AppliedFile,
+  ChangedRule,
+  DryRunResult,
+  NamespaceSummary,
+  SeriesExplanation,
+} from "../api.ts";
 import { counted, numberText } from "./format.ts";
+import { useLive } from "./live.ts";
 import { Ago, Badge, Figure, Notice, Table } from "./parts.tsx";
 
 const operations = {
@@ -98,9 +105,13 @@ export interface Stored extends Pick<
   readonly effects?: AppliedFile["cutOverEffects"];
 }
 
-/** Says that rules were stored, and when they take effect. */
-export function Applied({ applied }: { applied: Stored }): VNode {
+/** Says that rules were stored, and when they take effect, until a later version replaces them. */
+export function Applied({ applied }: { applied: Stored }): VNode | null {
   const { namespace, version, cutoverMillis, isWritten, changes, effects = [] } = applied;
+  const { data: present } = useLive<readonly NamespaceSummary[]>("rules");
+  if (present?.some((each) => each.namespace === namespace && each.version > version)) return null;
+  if (isWritten && changes.length === 0)
+    return <Notice tone="good">The text is stored. No rule differs.</Notice>;
   if (!isWritten || cutoverMillis === undefined)
     return <Notice tone="info">No rule differs, so nothing was stored.</Notice>;
   const [only, other] = changes;

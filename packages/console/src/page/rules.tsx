@@ -75,13 +75,12 @@ function History({ place, namespace, version, onChange }: HistoryProps): VNode {
     pauseMillis: 10_000,
   });
   const [target, setTarget] = useState<{ to: number; version: number } | undefined>(undefined);
-  const action = useAction();
-  const rollBack = (reason: string): void =>
-    action.run(async () => {
-      await post("rules/rollback", { namespace, ...target, reason });
-      setTarget(undefined);
-      onChange();
-    });
+  const action = useAction([target]);
+  const rollBack = async (reason: string): Promise<void> => {
+    await post("rules/rollback", { namespace, ...target, reason });
+    setTarget(undefined);
+    onChange();
+  };
   const chosen = Number(place.get("version")) || version;
   return (
     <Loaded live={live}>

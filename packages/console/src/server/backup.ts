@@ -1,5 +1,6 @@
 import { pipeline } from "node:stream/promises";
 import { type Access, type Route, route } from "@quorate/http";
+import { namingPermission } from "./refusals.ts";
 import type { Visitor } from "./visitor.ts";
 
 /**
@@ -17,7 +18,9 @@ export function backupRoute(access: Access<Visitor>, now: () => number): Route {
       response.once("close", () => left.abort());
       const chunks = client.snapshot({ signal: left.signal })[Symbol.asyncIterator]();
       // The first chunk comes before the headers, so that a refusal gets its own status.
-      const first = await chunks.next();
+      const first = await namingPermission({ path: "/backup", isChange: false }, () =>
+        chunks.next(),
+      );
       const time = new Date(now()).toISOString().replaceAll(/[-:]|\.\d+/g, "");
       response.writeHead(200, {
         "Content-Type": "application/octet-stream",

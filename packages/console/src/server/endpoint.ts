@@ -1,13 +1,8 @@
 /** Helpers for the routes of the console's API, which map a user's request to a JSON value. */
-import {
-  type Access,
-  readJson,
-  respondWithJson,
-  type Route,
-  route,
-  type Schema,
-} from "@quorate/http";
+import { type Access, readJson, respondWithJson, type Route, route } from "@quorate/http";
+import { z } from "zod";
 import type { Page } from "../api.ts";
+import { namingPermission, parseBody } from "./refusals.ts";
 import type { Visitor } from "./visitor.ts";
 
 /** Creates routes that share one access rule. */
@@ -15,7 +10,7 @@ export interface Endpoints {
   get(path: string, read: (visitor: Visitor, query: Query) => Promise<unknown>): Route;
   post<Body>(
     path: string,
-    schema: Schema<Body>,
+    schema: z.ZodType<Body>,
     change: (visitor: Visitor, body: Body) => Promise<unknown>,
   ): Route;
 }
@@ -25,6 +20,8 @@ export type Query = (name: string) => string;
 
 /** Limits on a request body, which may hold a rule file with dashboards, or a value in base64. */
 const bodyLimits = { maxBytes: 16 * 1024 * 1024, maxDepth: 8, maxValues: 10_000 } as const;
+
+const anyObject = z.record(z.string(), z.unknown());
 
 const pageSize = 50;
 
@@ -36,8 +33,13 @@ export function endpoints(access: Access<Visitor>): Endpoints {
         methods: ["GET"],
         path,
         access,
-        handle: async ({ query, response }, visitor) =>
-          respondWithJson(response, 200, await read(visitor, (name) => query.get(name) ?? "")),
+        handle: async ({ query, response }, visitor) => {
+          const result = await namingPermission(
+            { path, isChange: false, key: query.get("key") },
+            () => read(visitor, (name) => query.get(name) ?? ""),
+          );
+          respondWithJson(response, 200, result);
+        },
       }),
     post: (path, schema, change) =>
       route({
@@ -45,8 +47,11 @@ export function endpoints(access: Access<Visitor>): Endpoints {
         path,
         access,
         handle: async ({ request, response }, visitor) => {
-          const body = await readJson(request, bodyLimits, schema);
-          respondWithJson(response, 200, (await change(visitor, body)) ?? {});
+          const fields = await readJson(request, bodyLimits, anyObject);
+          const body = parseBody(schema, fields);
+          const attempt = { path, isChange: true, key: fields["key"] };
+          const result = await namingPermission(attempt, () => change(visitor, body));
+          respondWithJson(response, 200, result ?? {});
         },
       }),
   };

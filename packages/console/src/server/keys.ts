@@ -182,9 +182,13 @@ async function write(
     .if(compare.modRevision(key, "==", modRevision))
     .then(value === null ? op.delete(key) : op.put(key, Buffer.from(value, "base64"), options))
     .commit();
-  if (!succeeded)
-    throw new HttpError(409, "Somebody else has changed this key. Nothing was written.");
-  return { modRevision: revision };
+  if (succeeded) return { modRevision: revision };
+  throw new HttpError(
+    409,
+    modRevision === 0
+      ? `The key ${text} exists, so nothing was written. Choose another name, or open that key and edit it.`
+      : "Somebody else has changed this key, so nothing was written. Look at it, and try again.",
+  );
 }
 
 function keyOf(query: Query): Buffer {

@@ -1,11 +1,12 @@
 /** The console's server: the files of the page, and the API below `/console/api`. */
 import type { IncomingMessage } from "node:http";
 import type { ConnectionOptions } from "node:tls";
-import { builtFile, codeOf, messageOf, noopLogger } from "@quorate/platform";
-import { type Client, EtcdError, ServerError, TransportError } from "@quorate/client";
+import { builtFile, codeOf, noopLogger } from "@quorate/platform";
+import type { Client } from "@quorate/client";
 import {
   anyone,
   createApp,
+  credentialsOf,
   type GuardOptions,
   HttpError,
   readJson,
@@ -16,8 +17,6 @@ import {
   type RouteTable,
   siteRoutes,
 } from "@quorate/http";
-import { failureReason, statusOfRuleError } from "@quorate/operations";
-import { CatalogError } from "@quorate/registry";
 import { z } from "zod";
 import { backupRoute } from "./backup.ts";
 import { Catalogs } from "./catalogs.ts";
@@ -29,6 +28,7 @@ import { lastHourRoute } from "./last-hour.ts";
 import { nodeRoutes } from "./nodes.ts";
 import { queueRoutes } from "./queues.ts";
 import { readerRoutes } from "./readers.ts";
+import { describe } from "./refusals.ts";
 import { RuleRoutes } from "./rules.ts";
 import { serviceRoutes } from "./services.ts";
 import { tokenRoutes } from "./tokens.ts";
@@ -75,6 +75,7 @@ export async function createConsole(options: ConsoleOptions): Promise<WebConsole
     root: "/console/api",
     routes: [
       signInRoute(own),
+      signOutRoute(own),
       ...serviceRoutes(made, catalogs),
       ...nodeRoutes(made, catalogs),
       ...queueRoutes(made),
@@ -141,13 +142,26 @@ function signInRoute(own: Client): Route {
   });
 }
 
-function describe(error: unknown): HttpError | undefined {
-  if (error instanceof CatalogError) return new HttpError(409, error.message);
-  const status = statusOfRuleError(error);
-  if (status !== undefined) return new HttpError(status, messageOf(error));
-  if (!(error instanceof EtcdError)) return undefined;
-  const reason = failureReason(error);
-  const isAway = error instanceof TransportError || /leader|timeout/.test(error.code);
-  if (isAway) return new HttpError(503, `The store does not respond (${reason})`);
-  return new HttpError(error instanceof ServerError ? 409 : 400, reason);
+/** Ends the caller's token. etcd cannot do that, and no store can end a signed token. */
+function signOutRoute(own: Client): Route {
+  return route({
+    methods: ["POST"],
+    path: "/sign-out",
+    access: anyone,
+    handle: async ({ request, response }) => {
+      const given = credentialsOf(request);
+      if (given?.kind !== "token") throw new HttpError(400, "Send the token that is to end");
+      await using client = own.withToken(given.token);
+      await client.auth.authenticate({ name: "", password: given.token }).catch((error) => {
+        if (!["authentication-failed", "auth-not-enabled"].includes(String(codeOf(error))))
+          throw error;
+      });
+      // Only the store's refusal shows that the token has ended.
+      const hasEnded = await client.range("\0", { countOnly: true }).then(
+        () => false,
+        (error) => ["invalid-auth-token", "auth-revision-old"].includes(String(codeOf(error))),
+      );
+      respondWithJson(response, 200, { hasEnded });
+    },
+  });
 }

@@ -17,7 +17,6 @@ import {
   findInstances,
   findNamespace,
   findReaders,
-  flattenReport,
   type FoundExpressions,
   foundOf,
   lastCutover,
@@ -28,7 +27,6 @@ import {
   planRollback,
   type ReaderTiming,
   readInstanceStatus,
-  readOverview,
   readRouters,
   readStoredRules,
   rollBack,
@@ -60,6 +58,7 @@ import type {
   ReviewedRules,
   RuleText,
 } from "../api.ts";
+import { listAggregators } from "./aggregators.ts";
 import { ArrivalSampler, type SamplingState } from "./arrival-sampler.ts";
 import { type Endpoints, wholeNumber } from "./endpoint.ts";
 import { adviceNamespace, adviceViewOf, withRules } from "./savings.ts";
@@ -174,7 +173,16 @@ export class RuleRoutes {
           const result = await applyFile(storeOf(visitor), fileOf(namespace, text), options);
           // Later checks must judge the readers as this one did.
           await saveReaderTiming(visitor.client, options.timing).catch(ignoreDenial);
-          return result;
+          if (result.changes.length > 0 || text === (await textOf(visitor, namespace)).text)
+            return result;
+          // Only comments or the layout differ. That makes no new version of the rules.
+          await storeOf(visitor).change(namespace, (ruleSet) => ruleSet, {
+            author: options.author,
+            reason,
+            version: result.version,
+            document: text,
+          });
+          return { ...result, isWritten: true };
         },
       ),
       post("/rules/rollback", rollback, async (visitor, { namespace, to, version, reason }) => {
@@ -188,12 +196,7 @@ export class RuleRoutes {
       }),
       get("/aggregators", async ({ client }) => {
         const options = { tls: await this.#options.tls(), signal: this.#options.signal };
-        const store = () => Promise.resolve({ client });
-        const { instances } = await readOverview(await findInstances(client), {
-          ...options,
-          store,
-        });
-        return instances.map(flattenReport);
+        return await listAggregators(client, options);
       }),
     ];
   }

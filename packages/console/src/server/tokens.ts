@@ -25,6 +25,12 @@ const aclRoot = "/quorate/acl/";
 
 const text = z.string();
 const texts = z.array(z.string());
+const serviceName = z
+  .string()
+  .refine((name) => tokenBody.safeParse({ ServiceIdentities: [{ ServiceName: name }] }).success, {
+    error: ({ input }) =>
+      `"${String(input)}" cannot be the service of a token. Write at most 256 letters, digits, dots, _ and -.`,
+  });
 const common = { id: text, modRevision: z.int().min(0), ownPassword: text.optional() };
 /**
  * The body of a change. Where the store signs its tokens, each step of the change ends the user's
@@ -38,13 +44,13 @@ const change: z.ZodType<TokenChange & { readonly ownPassword?: string | undefine
       description: text,
       policies: texts,
       roles: texts,
-      services: texts,
+      services: z.array(serviceName),
       ttlMillis: z.int().min(0),
     }),
     z.object({
       ...common,
       action: z.literal("put-policy"),
-      name: text,
+      name: z.string().min(1),
       description: text,
       rules: text,
     }),
@@ -128,7 +134,10 @@ async function withRows<Result>(
 function checkAllowed(rows: AclRows, { action, id, modRevision }: TokenChange): void {
   const kind = action.endsWith("token") ? "tokens" : "policies";
   if ((id !== "" || action.startsWith("delete")) && rows.get(kind, id)?.modRevision !== modRevision)
-    throw new HttpError(409, "Somebody else has changed or deleted this. Nothing was written.");
+    throw new HttpError(
+      409,
+      "Somebody else has changed or deleted this, so nothing was written. Close this dialog, and look at it again.",
+    );
   // A token's rights to keys depend on the agents' datacenter, which the store does not know.
   const local = [...rows.all("policies").values()].find(
     ({ datacenters }) => datacenters.length > 0,

@@ -2,7 +2,7 @@
 import { PermissionType } from "@quorate/api";
 import { type Client, prefixEnd } from "@quorate/client";
 import { HttpError, type Route } from "@quorate/http";
-import { keyBytes, keyText } from "@quorate/platform";
+import { codeOf, keyBytes, keyText } from "@quorate/platform";
 import { z } from "zod";
 import type { AccessChange, AccessView } from "../api.ts";
 import type { Endpoints } from "./endpoint.ts";
@@ -46,15 +46,15 @@ export function userRoutes({ get, post }: Endpoints): readonly Route[] {
   ];
 }
 
-function changeAccess({ auth }: Client, body: AccessChange): Promise<unknown> {
+function changeAccess(client: Client, body: AccessChange): Promise<unknown> {
+  const { auth } = client;
   switch (body.action) {
     case "add-user": {
       const { user: name, password } = body;
       return auth.userAdd({ name, password, options: { noPassword: password === "" } });
     }
     case "set-password":
-      if (body.password === "") throw new HttpError(400, "The new password must not be empty");
-      return auth.userChangePassword({ name: body.user, password: body.password });
+      return setPassword(client, body.user, body.password);
     case "delete-user":
       return auth.userDelete({ name: body.user });
     case "grant-role":
@@ -82,6 +82,20 @@ function changeAccess({ auth }: Client, body: AccessChange): Promise<unknown> {
       return auth.roleRevokePermission({ role: body.role, key: begin, rangeEnd });
     }
   }
+}
+
+/** Sets a password, and tries it: etcd also confirms one that it does not store. */
+async function setPassword(client: Client, name: string, password: string): Promise<void> {
+  if (password === "") throw new HttpError(400, "The new password must not be empty");
+  await client.auth.userChangePassword({ name, password });
+  await using anonymous = client.withToken(undefined);
+  const refusal = await anonymous.auth.authenticate({ name, password }).then(() => "", codeOf);
+  if (refusal !== "no-password-user" && refusal !== "authentication-failed") return;
+  throw new HttpError(
+    409,
+    "The password does not work: this user was added without a password, and signs in by " +
+      "certificate only. Delete the user, and add it again with a password.",
+  );
 }
 
 /** Whether a user or role stands for one of Consul's tokens. Those change only with their token. */
