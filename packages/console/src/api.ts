@@ -7,6 +7,7 @@
 import type {
   AppliedFile,
   DryRunResult,
+  ReaderTiming,
   RouterSummary,
   SetAside,
   suggest,
@@ -332,6 +333,8 @@ export interface ReadersView {
   /** The readers that cannot be compared with the rules, each as `place: reason`. */
   readonly unchecked: readonly string[];
   readonly setAside: readonly SetAside[];
+  /** The stored settings under which the readers run. */
+  readonly timing: ReaderTiming | undefined;
   readonly price: Price | undefined;
   /** Whether the user may change rules, readers and the price. */
   readonly mayChange: boolean;

@@ -21,3 +21,12 @@ test("a rate is a dash until it is known, wherever the first burst falls", () =>
 test("a counter that stands still has the rate 0 in the end", () => {
   assert.deepEqual(shown(0, 10, 1), ["–", "0"]);
 });
+
+test("a counter that stops has the rate 0 as soon as it has missed two bursts", () => {
+  const readings = Array.from(
+    { length: 61 },
+    (_, poll) => [2_000 * poll, 300 * Math.floor(Math.min(poll, 30) / 5)] as const,
+  );
+  const after = (seconds: number): string => rateText(readings.slice(0, 31 + seconds / 2));
+  assert.deepEqual([after(0), after(20), after(22), after(60)], ["30", "30", "0", "0"]);
+});

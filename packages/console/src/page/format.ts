@@ -77,6 +77,10 @@ export function rateText(all: readonly (readonly [millis: number, value: number]
   const isSteady =
     rises.length > 1 && atMillis - lastRise <= (2 * (lastRise - firstRise)) / (rises.length - 1);
   if (!isSteady && atMillis - beganMillis < burstGapMillis) return "–";
+  // A counter that has missed its bursts has stopped, whatever it counted before.
+  const gaps = rises.map(([millis], at) => millis - (rises[at - 1]?.[0] ?? beganMillis));
+  if (!isSteady && atMillis - lastRise > Math.min(burstGapMillis, 2 * Math.max(0, ...gaps)))
+    return "0";
   const [first, ...rest] = isSteady ? rises : all;
   const last = rest.at(-1);
   if (first === undefined || last === undefined) return "–";

@@ -3,7 +3,7 @@
  * advice.
  */
 import type { VNode } from "preact";
-import { useState } from "preact/hooks";
+import { useMemo, useState } from "preact/hooks";
 import type { Costs, ReadersView } from "../api.ts";
 import { counted, numberText, savingText } from "./format.ts";
 import { type Live, useAction } from "./live.ts";
@@ -23,17 +23,32 @@ export interface Readers {
 const shownReaders = 3;
 const unreadChoices = { keep: "Keep", aggregate: "Aggregate", drop: "Drop" } as const;
 
-/** Kept while the user visits other pages. */
-let last: Readers = {
-  dashboards: [],
-  unread: "keep",
-  scrapeIntervalSeconds: 15,
-  queryOffsetSeconds: 0,
-};
+/** What the user has chosen. The settings outlive a reload; files may be too large for that. */
+let chosen: Partial<Readers> = JSON.parse(sessionStorage.getItem("advice") ?? "{}");
 
-export function useReaders(): readonly [Readers, (readers: Readers) => void] {
-  const [readers, setReaders] = useState(last);
-  return [readers, (next) => setReaders((last = next))];
+/** The user's choices, and in place of the others the settings that are stored with the readers. */
+export function useReaders(
+  stored?: ReadersView["timing"],
+): readonly [Readers, (readers: Readers) => void] {
+  const [own, setOwn] = useState(chosen);
+  const readers = useMemo(
+    (): Readers => ({
+      dashboards: [],
+      unread: "keep",
+      scrapeIntervalSeconds: Math.ceil((stored?.scrapeIntervalMillis ?? 15_000) / 1_000),
+      queryOffsetSeconds: Math.ceil((stored?.queryOffsetMillis ?? 0) / 1_000),
+      ...own,
+    }),
+    [own, stored?.scrapeIntervalMillis, stored?.queryOffsetMillis],
+  );
+  const choose = (next: Readers): void => {
+    const before = new Map(Object.entries(readers));
+    const changes = Object.entries(next).filter(([key, value]) => before.get(key) !== value);
+    chosen = { ...chosen, ...Object.fromEntries(changes) };
+    sessionStorage.setItem("advice", JSON.stringify({ ...chosen, dashboards: undefined }));
+    setOwn(chosen);
+  };
+  return [readers, choose];
 }
 
 export function ReadersForm({

@@ -39,7 +39,7 @@ export function SampleFlow(props: {
     return (
       <Notice tone="bad">{title}: no replica leads, so no samples are aggregated or sent.</Notice>
     );
-  const { url, id, series, outputs, queue, windowsWaitFor, newestSampleAgeSeconds } = leader;
+  const { url, id, savings, queue, windowsWaitFor, newestSampleAgeSeconds } = leader;
   const { lateSenders = [], windows = [], receivers = [] } = leader;
   const lagSeconds = Math.max(0, ...windows.map((each) => each.lagSeconds));
   const isQueued = (queue?.ageSeconds ?? 0) >= noticedSeconds;
@@ -72,7 +72,7 @@ export function SampleFlow(props: {
           value={rateOf(`${url} ingested`)}
         >
           <p>
-            {numberText(series)} series become {numberText(outputs)}
+            {numberText(savings?.inputs)} series become {numberText(savings?.outputs)}
           </p>
           {windows.map(({ window, lagSeconds: own }) => (
             <p>

@@ -63,6 +63,7 @@ export function readerRoutes({ get, post }: Endpoints, now: () => number): reado
       return {
         sources,
         setAside: readers.setAside,
+        timing: readers.timing,
         ...found,
         price: await readPrice(store),
         mayChange,
