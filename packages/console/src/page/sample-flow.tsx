@@ -17,7 +17,7 @@ export function countersOf({
   refusedSamples,
   receivers = [],
 }: AggregatorView): readonly Counter[] {
-  const rejected = Object.values(refusedSamples ?? {}).reduce((sum, each) => sum + each, 0);
+  const rejected = totalOf(refusedSamples);
   return [
     [`${url} sent`, samples === undefined ? undefined : samples + rejected],
     [`${url} ingested`, samples],
@@ -26,7 +26,12 @@ export function countersOf({
       count,
     ]),
     ...receivers.map((each): Counter => [`${url} to ${each.url}`, each.accepted]),
+    ...receivers.map((each): Counter => [`${url} refused by ${each.url}`, totalOf(each.refused)]),
   ];
+}
+
+function totalOf(byCause: Readonly<Record<string, number>> = {}): number {
+  return Object.values(byCause).reduce((sum, each) => sum + each, 0);
 }
 
 export function SampleFlow(props: {
@@ -92,7 +97,11 @@ export function SampleFlow(props: {
         <li class="stack">
           <ul class="stack">
             {receivers.map((each) => (
-              <ReceiverStep receiver={each} rate={rateOf(`${url} to ${each.url}`)} />
+              <ReceiverStep
+                receiver={each}
+                rate={rateOf(`${url} to ${each.url}`)}
+                refusedRate={rateOf(`${url} refused by ${each.url}`)}
+              />
             ))}
             {receivers.length === 0 && (
               <Step name="Receivers" tone="plain" value="None" unit="">
@@ -106,13 +115,15 @@ export function SampleFlow(props: {
   );
 }
 
-function ReceiverStep({ receiver, rate }: { receiver: Receiver; rate: string }): VNode {
+function ReceiverStep(props: { receiver: Receiver; rate: string; refusedRate: string }): VNode {
+  const { receiver, rate, refusedRate } = props;
+  const isRefusing = refusedRate !== "0" && refusedRate !== "–";
   const { url, isFailing, lastError, freshness = [] } = receiver;
   const overdue = freshness.filter(({ overdueSeconds }) => overdueSeconds >= noticedSeconds);
   return (
     <Step
       name="Receiver"
-      tone={isFailing ? "bad" : overdue.length > 0 ? "warn" : "good"}
+      tone={isFailing || isRefusing ? "bad" : overdue.length > 0 ? "warn" : "good"}
       value={rate}
     >
       <p>{url}</p>
@@ -122,6 +133,11 @@ function ReceiverStep({ receiver, rate }: { receiver: Receiver; rate: string }):
         </p>
       ))}
       {isFailing && <p class="trouble">Failing: {lastError?.reason}</p>}
+      {isRefusing && (
+        <p class="trouble">
+          Refused for good: {refusedRate} samples a second. Last error: {lastError?.reason}
+        </p>
+      )}
       {overdue.map(({ kind, overdueSeconds, cause }) => (
         <p class="trouble">
           {kind}: {durationText(1_000 * overdueSeconds)} overdue: {cause}
