@@ -228,9 +228,12 @@ export class Sequencer {
       backoff,
       retryMillis,
       movedMillis: this.#movesOf(samples),
+      thinned: state.thinned,
     };
+    const thinnedBefore = this.#passThrough.thinnedSamples;
     const originals = passing && this.#passThrough.write(passing, arrival);
-    const copies = (passing?.sampleCount ?? 0) - (originals?.samples ?? 0);
+    const thinned = this.#passThrough.thinnedSamples - thinnedBefore;
+    const copies = (passing?.sampleCount ?? 0) - (originals?.samples ?? 0) - thinned;
     tally.addRepeated(Math.min(copies, tally.samples - samplesBefore));
     this.#append({
       ...entry,

@@ -26,6 +26,7 @@ import { Aggregation, type AggregationOptions, type Emit } from "../aggregate/ag
 import { isCompanion } from "../aggregate/companions.ts";
 import { type Arrival, Ingester, type IngestResult } from "../aggregate/ingester.ts";
 import { guessedTypeOf } from "../aggregate/matching/series-type.ts";
+import { ThinnedSeries } from "../aggregate/matching/thinned-series.ts";
 import { Budgets } from "../budgets/budgets.ts";
 import {
   type Flush,
@@ -93,6 +94,8 @@ export class StateMachine {
   entrance: string | undefined;
   inheritedMillis: number = -Infinity;
   config: Config | undefined;
+  /** Finds the series that the rules thin out; undefined if there is no such rule. */
+  thinned: ThinnedSeries | undefined;
   /** The shard set that the state belongs to; undefined if it belongs to none. */
   shardSet: number | undefined;
   /** When samples were last ingested, by any leader. */
@@ -266,6 +269,7 @@ export class StateMachine {
     if (this.shardSet !== config.shardSet)
       this.inheritedMillis = Math.max(this.closedMillis, this.closing?.endMillis ?? -Infinity);
     this.#rules = rulesOf(config, this.config, this.#rules);
+    this.thinned = ThinnedSeries.of(this.#rules);
     for (const { ruleSet, options } of config.rules)
       this.work += (ruleSet.length + (options?.length ?? 0)) / ruleBytesPerSample;
     this.config = config;

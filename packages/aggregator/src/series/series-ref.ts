@@ -1,4 +1,4 @@
-import type { SeriesKey } from "@quorate/samples";
+import { decodeLabels, type SeriesKey } from "@quorate/samples";
 import { viewOf } from "./interner.ts";
 
 /** The protobuf tag (field 1, length-delimited) that begins each label in a {@link SeriesKey}. */
@@ -64,9 +64,20 @@ export function textOf({ buffer, byteOffset }: DataView, begin: number, end: num
   return Buffer.from(buffer, byteOffset + begin, end - begin).toString("latin1");
 }
 
-/** The label names `__name__` and `name`, encoded with their protobuf tag and length. */
+/** Decodes the label in a range of bytes. */
+export function labelAt(
+  bytes: DataView,
+  begin: number,
+  end: number,
+): { name: string; value: string } {
+  const [{ name, value } = { name: "", value: "" }] = decodeLabels(textOf(bytes, begin, end));
+  return { name, value };
+}
+
+/** The label names `__name__`, `name` and `instance`, encoded with their protobuf tag and length. */
 const metricName = viewOf(Buffer.from("\x0a\x08__name__"));
 const plainName = viewOf(Buffer.from("\x0a\x04name"));
+const instanceName = viewOf(Buffer.from("\x0a\x08instance"));
 
 /** Whether the label at offset `label` is named `__name__`. */
 export function isMetricName(bytes: DataView, label: number): boolean {
@@ -78,10 +89,15 @@ export function isPlainName(bytes: DataView, label: number): boolean {
   return hasName(bytes, label, plainName);
 }
 
+/** Whether the label at offset `label` is named `instance`. */
+export function isInstance(bytes: DataView, label: number): boolean {
+  return hasName(bytes, label, instanceName);
+}
+
 function hasName(bytes: DataView, label: number, name: DataView): boolean {
   const begin = contentOf(bytes, label);
   if (bytes.getInt32(begin, true) !== name.getInt32(0, true)) return false;
-  // The lengths are equal. Both names have an even length, so compare two bytes at a time.
+  // The lengths are equal. All these names have an even length, so compare two bytes at a time.
   for (let at = name.getUint8(1); at > 2; at -= 2)
     if (bytes.getUint16(begin + at, true) !== name.getUint16(at, true)) return false;
   return true;

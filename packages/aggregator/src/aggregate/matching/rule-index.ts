@@ -222,7 +222,7 @@ export class RuleIndex {
 }
 
 /** The labels from which `namespaceOf` takes a series' namespace. */
-const namespaceLabels = ["namespace", "__m3_namespace__"];
+export const namespaceLabels: readonly string[] = ["namespace", "__m3_namespace__"];
 
 /** The distinct patterns that rules have for one label. */
 class PatternSet {

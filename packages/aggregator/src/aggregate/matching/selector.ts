@@ -27,8 +27,8 @@ import {
   fieldEnd,
   isMetricName,
   isPlainName,
+  labelAt,
   type SeriesRef,
-  textOf,
 } from "../../series/series-ref.ts";
 import { ByteCache } from "./byte-cache.ts";
 import type { AnyVersion, RuleIndex, Scope } from "./rule-index.ts";
@@ -407,8 +407,3 @@ export function typeNumber(type: SeriesType | undefined): number {
 const nameClass = 2 ** 29;
 const key = new Int32Array(maxLabelBytes / 8 + 2);
 const keyBytes = viewOf(key);
-
-function labelAt(bytes: DataView, begin: number, end: number): { name: string; value: string } {
-  const [{ name, value } = { name: "", value: "" }] = decodeLabels(textOf(bytes, begin, end));
-  return { name, value };
-}

@@ -27,13 +27,20 @@ export interface PassThroughArrival extends Retries {
   readonly mayBeCopy: boolean;
   /** Gives a sample's `Ownership.movedMillis`; absent unless series have moved here lately. */
   readonly movedMillis?: ((spread: number, atMillis: number) => number) | undefined;
+  /** Gives the intervals that `SeriesOrder.add` takes; absent without a thinning rule. */
+  readonly thinned?: { intervalsOf(batch: SeriesBatch): Float64Array | undefined } | undefined;
 }
 
 /** The least time between the ends of two flushes. A double holds it exactly beside a Unix time. */
 const stepMillis = 2 ** -8;
 
-/** Turns the pass-through samples of each request into a flush, leaving out duplicates. */
+/**
+ * Turns the pass-through samples of each request into a flush, leaving out duplicates and what a
+ * rule thins out.
+ */
 export class PassThroughWriter {
+  /** How many samples have been thinned out. */
+  thinnedSamples = 0;
   readonly #order: SeriesOrder;
   readonly #overtaking: Overtaking;
   readonly #heldMillis: number;
@@ -101,7 +108,17 @@ export class PassThroughWriter {
       const isNewHere = nowMillis - (cutoverMillis ?? 0) < formerOwnerMillis;
       const sharedMillis = isNewHere ? this.#overtaking.ends(nowMillis).at(-1) : undefined;
       const { holds } = this.#overtaking;
-      const found = this.#order.add(tenant, part, nowMillis, this.#heldMillis, holds, sharedMillis);
+      const intervals = arrival.thinned?.intervalsOf(part);
+      const found = this.#order.add(
+        tenant,
+        part,
+        nowMillis,
+        this.#heldMillis,
+        holds,
+        sharedMillis,
+        intervals,
+      );
+      this.thinnedSamples += found.thinned;
       // The number of a round is derived from the time, so that it differs from those of earlier
       // leaders.
       if (found.beginsRound) this.#round = Math.max(this.#round + 1, Math.ceil(endMillis * 1_000));
@@ -110,12 +127,12 @@ export class PassThroughWriter {
       const heldUntilMillis =
         retriedMillis === undefined ? cutoverMillis : Math.max(retriedMillis, cutoverMillis ?? 0);
       add(
-        all === undefined ? part : select(part, all, verdicts.send, true, this.#scratch),
+        all === undefined ? part : selectToSend(part, all, this.#scratch),
         { isLate, heldUntilMillis },
         found.lateSeries.map((series) => hashAt(part.layout, series)),
       );
       if (all?.includes(verdicts.old) === true)
-        add(select(part, all, verdicts.old, false, this.#scratch), {
+        add(selectionOf(part, all, verdicts.old, false).finish(this.#scratch), {
           isOld: true,
           mayBeCopy,
           heldUntilMillis,
@@ -141,27 +158,42 @@ function byMove(
   }
   const moves = [...new Set(all)].sort((one, other) => one - other);
   if (moves.length < 2) return [[moves[0], batch]];
-  return moves.map((millis, at) => [millis, select(batch, all, millis, at === 0)]);
+  return moves.map((millis, at) => [millis, selectionOf(batch, all, millis, at === 0).finish()]);
+}
+
+/** The samples to send, with the metadata and all exemplars but those of duplicates. */
+function selectToSend(
+  batch: SeriesBatch,
+  all: Uint8Array,
+  scratch: Scratch,
+): SeriesBatch | undefined {
+  const { stride, samplesEnd, exemplars } = seriesLayout;
+  const selection = selectionOf(batch, all, verdicts.send, true);
+  for (let series = 0; batch.exemplarCount > 0 && series < batch.seriesCount; series++) {
+    const last = (batch.layout[series * stride + samplesEnd] ?? 0) - 1;
+    const hasExemplars = (batch.layout[series * stride + exemplars] ?? 0) > 0;
+    if (hasExemplars && all[last] === verdicts.thinned) selection.keepSeries(series);
+  }
+  return selection.finish(scratch);
 }
 
 /**
  * The samples for which `all` has one value.
  * @param hasRest - Whether metadata and lone exemplars go with them.
  */
-function select(
+function selectionOf(
   batch: SeriesBatch,
   all: ArrayLike<number>,
   value: number,
   hasRest: boolean,
-  scratch?: Scratch,
-): SeriesBatch | undefined {
+): BatchSelection {
   const selection = new BatchSelection(batch, hasRest);
   for (let series = 0, at = 0; series < batch.seriesCount; series++) {
     const end = batch.layout[series * seriesLayout.stride + seriesLayout.samplesEnd] ?? 0;
     if (at === end && hasRest) selection.keepSeries(series);
     for (; at < end; at++) if (all[at] === value) selection.keepSample(series, at);
   }
-  return selection.finish(scratch);
+  return selection;
 }
 
 /**

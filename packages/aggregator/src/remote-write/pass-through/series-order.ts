@@ -20,11 +20,15 @@
  * arriving            30        60          30 is late and is sent; 60 is repeated
  * ```
  *
+ * A series that is thinned out needs no more than that: a sample is left out if the newest one, or
+ * the run, lies in its interval already. Such a sample leaves no trace, so followers, which see only
+ * what is sent, have the same table.
+ *
  * Entries are stored in the order in which their series first arrived. Senders repeat that order,
  * so the next entry is tried before the hash table, which is seldom in the processor's cache.
  */
 import { randomInt } from "node:crypto";
-import { hashedLayoutOf, type SeriesBatch, seriesLayout } from "@quorate/samples";
+import { hashedLayoutOf, isStaleMarker, type SeriesBatch, seriesLayout } from "@quorate/samples";
 import { mix } from "../../model/mix.ts";
 import type { SavedOrder } from "../../storage/saved-state.ts";
 import { entryWords, OrderTable, reservedMax, word } from "./order-table.ts";
@@ -36,6 +40,8 @@ export const verdicts = {
   repeated: 1,
   /** Newer samples of its series have been sent by now, so most receivers will reject it. */
   old: 2,
+  /** Its series is thinned out, and another sample of its interval has been sent. */
+  thinned: 3,
 } as const;
 
 /** How a request relates to the requests that arrived before it. */
@@ -58,6 +64,8 @@ export interface Position {
    */
   holes: number;
   holeMillis: number;
+  /** How many samples are thinned out. */
+  thinned: number;
   /** One of {@link verdicts} for each sample; undefined if all are to be sent. */
   verdicts: Uint8Array | undefined;
 }
@@ -100,6 +108,8 @@ export class SeriesOrder {
    * @param heldMillis - The longest that samples are held back for older ones.
    * @param holds - Until when earlier requests are held, by their sequence numbers.
    * @param heldUntilMillis - Until when this request is held anyway.
+   * @param intervals - For each sample, the beginning and the length of the interval of which its
+   *   series keeps one sample. The length is 0 if it keeps all.
    */
   add(
     tenant: string,
@@ -108,6 +118,7 @@ export class SeriesOrder {
     heldMillis: number,
     holds?: ReadonlyMap<number, number>,
     heldUntilMillis: number = -Infinity,
+    intervals?: Float64Array,
   ): Position {
     if (this.#request === 0x7fff_ffff) this.#startAgain();
     this.#request += 1;
@@ -121,6 +132,7 @@ export class SeriesOrder {
       lateSeries: [],
       holes: 0,
       holeMillis: Infinity,
+      thinned: 0,
       verdicts: undefined,
     };
     const entriesMax = Math.max(leastEntriesMax, Math.floor(1.5 * this.#limits.maxSeries));
@@ -128,7 +140,7 @@ export class SeriesOrder {
       const count = Math.min(request.seriesCount - first, scanSeriesMax);
       this.#hash(layout, first, count, seed);
       if (this.#table.reserve(count, secondOf(nowMillis), entriesMax)) this.endRound();
-      this.#note(request, first, count, { nowMillis, heldMillis, holds }, found);
+      this.#note(request, first, count, { nowMillis, heldMillis, holds, intervals }, found);
     }
     found.beginsRound ||= this.#forgottenUntil >= this.#roundBegin;
     if (found.beginsRound) this.#roundBegin = this.#request;
@@ -200,6 +212,7 @@ export class SeriesOrder {
     const bits = new Int32Array(numbers.buffer, numbers.byteOffset, 4 * sampleCount);
     const second = secondOf(time.nowMillis);
     const holds = time.holds?.size === 0 ? undefined : time.holds;
+    const { intervals } = time;
     let sample = first === 0 ? 0 : (layout[(first - 1) * stride + samplesEnd] ?? 0);
     for (let i = 0, at = -entryWords; i < count; i += 1) {
       const low = hashes[2 * i] ?? 0;
@@ -215,8 +228,14 @@ export class SeriesOrder {
       for (; sample < end; sample += 1) {
         const atMillis = numbers[2 * sample] ?? 0;
         const value = (bits[4 * sample + 2] ?? 0) ^ (bits[4 * sample + 3] ?? 0);
-        const checksum = (value ^ (value >>> 16)) & 0xffff;
+        let checksum = (value ^ (value >>> 16)) & 0xffff;
+        if (isOfMarker(checksum) && !isStaleMarker(numbers[2 * sample + 1] ?? 0)) checksum ^= 1;
         const millis = atMillis - (times[(at + word.newest) >> 1] ?? 0);
+        if (intervals !== undefined && this.#isThinned(at, millis, intervals, sample)) {
+          (found.verdicts ??= new Uint8Array(sampleCount))[sample] = verdicts.thinned;
+          found.thinned += 1;
+          continue;
+        }
         if (millis > 0) {
           this.#extendRun(at, millis, checksum, time, found);
           times[(at + word.newest) >> 1] = atMillis;
@@ -234,6 +253,22 @@ export class SeriesOrder {
       if (seenIn !== 0 && seenIn >= this.#roundBegin && seenIn < request) found.beginsRound = true;
       words[at + word.request] = request;
     }
+  }
+
+  /** Whether the interval of a sample, `millis` after its series' newest, has a sample already. */
+  #isThinned(at: number, millis: number, intervals: Float64Array, sample: number): boolean {
+    const lengthMillis = intervals[2 * sample + 1] ?? 0;
+    if (lengthMillis === 0 || millis === 0) return false;
+    const { words, times } = this.#table.entries;
+    const beginMillis = intervals[2 * sample] ?? 0;
+    const newestMillis = times[(at + word.newest) >> 1] ?? 0;
+    const both = words[at + word.steps] ?? 0;
+    // A series that returns after its marker must be seen at once.
+    if (millis > 0) return newestMillis >= beginMillis && !isOfMarker(both & 0xffff);
+    // A run with longer steps has a hole, which this late sample may fill.
+    const span = Math.abs(words[at + word.span] ?? 0);
+    const coveredMillis = span < 1.5 * lengthMillis * (both >>> 16) ? span : 0;
+    return newestMillis - coveredMillis < beginMillis + lengthMillis;
   }
 
   /** Adds a step of `millis` to a series' run, or begins another run with it. */
@@ -318,11 +353,12 @@ interface Time {
   readonly nowMillis: number;
   readonly heldMillis: number;
   readonly holds: ReadonlyMap<number, number> | undefined;
+  readonly intervals: Float64Array | undefined;
 }
 
 /**
- * Whether a checksum is that of a staleness marker, with or without the NaN's "quiet" bit. The few
- * other values that share it only hide a hole of their own series.
+ * Whether a checksum is that of a staleness marker, with or without the NaN's "quiet" bit. No other
+ * value is given such a checksum.
  */
 function isOfMarker(checksum: number): boolean {
   return checksum === 0x7ff2 || checksum === 0x7ffa;
