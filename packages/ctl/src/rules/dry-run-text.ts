@@ -53,13 +53,14 @@ export function uncheckedText({ kind, message }: Unchecked): string {
 
 function remarks(result: DryRunResult): readonly string[] {
   const { series, aggregator, bucketed, withCompanions, colliding } = result;
-  const { sampled, overflowing } = series;
+  const { sampled, overflowing, thinned } = series;
   const policies = aggregator.storagePolicies;
   return [
     aggregator.originals === "drop" &&
       `With --originals drop only results arrive, and none of the ${sampled} inputs.`,
     policies.length > 0 &&
       `That is for a receiver that names no storage policies; others get only ${policies.join(", ")}.`,
+    thinned !== undefined && `The thinning rule would thin out ${thinned} of them.`,
     overflowing > 0 && `Caps put ${counted(overflowing, "result")} into overflow series.`,
     bucketed.length > 0 &&
       `More will arrive: each series of ${bucketed.join(", ")} becomes one for each bucket that has samples.`,

@@ -91,6 +91,7 @@ function recordOf({ rules, aggregator, m3 }: SeriesExplanation): object {
   }));
   const sent = aggregator && {
     passed_on: aggregator.isPassedThrough,
+    ...(aggregator.thinnedMillis !== undefined && { thinned_ms: aggregator.thinnedMillis }),
     results: aggregator.outputs.map(({ id, meaning, windowMillis }) => ({
       id,
       meaning,
@@ -115,10 +116,15 @@ function explanationText(
   const of = version === 0 ? "" : `, version ${version}`;
   const dropped =
     settings?.passesOriginals === true ? "dropped" : "dropped, as all are with --originals drop";
+  const { thinnedMillis } = aggregator ?? {};
+  const passed =
+    thinnedMillis === undefined
+      ? "passed on"
+      : `passed on, thinned to a sample every ${formatMillis(thinnedMillis)}`;
   const lines = [
     `in namespace "${namespace}"${of}, at ${formatInstant(atMillis)}`,
     ...(aggregator
-      ? [aggregator.isPassedThrough ? "passed on" : dropped, ...aggregator.outputs.map(outputText)]
+      ? [aggregator.isPassedThrough ? passed : dropped, ...aggregator.outputs.map(outputText)]
       : m3Lines(m3)),
     ...(expiresMillis === undefined ? [] : [`rules change at ${formatInstant(expiresMillis)}`]),
   ];

@@ -29,18 +29,21 @@ import type { StoredRules } from "../rules/namespaces.ts";
 import { changedRuleSet, planFile } from "../rules/planned-change.ts";
 import type { RuleFile } from "../rules/rule-file.ts";
 import { type SeriesSources, type SeriesSummary, streamSeries } from "../series/stream-series.ts";
+import type { RulesByNamespace } from "../readers/reader-check.ts";
 import { withSetAside } from "../readers/set-aside.ts";
 import { withTiming } from "../readers/timing.ts";
 import { expressionSource } from "../text/expression-source.ts";
 import { AggregatedInputs } from "./aggregated-inputs.ts";
 import type { AggregatorSettings } from "./aggregator-settings.ts";
 import { withConcernedAlerts } from "./concerned-alerts.ts";
+import { rulesOf as definitionsIn } from "./conflicts.ts";
 import { DoubtfulSums } from "./doubtful-sums.ts";
 import { loadedQueryOffset, loadedRules } from "./loaded-rules.ts";
 import { PassedSeries } from "./passed-series.ts";
 import type { FoundExpressions } from "./read-expressions.ts";
 import { type Namespaces, type RuleCount, RuleCounts, type RuleName } from "./rule-counts.ts";
 import { compileStored } from "./rule-source.ts";
+import { ThinningCheck } from "./thinning-check.ts";
 import type { DryRunWarning } from "./warning.ts";
 
 /** The input of {@link dryRun}. */
@@ -82,6 +85,8 @@ export interface DryRunResult {
     readonly after: number;
     /** The output series that a rule's limit would merge into overflow series. */
     readonly overflowing: number;
+    /** The series that would pass through thinned out; absent without a thinning rule. */
+    readonly thinned?: number | undefined;
   };
   /** The aggregator's settings that the prediction is based on. */
   readonly aggregator: {
@@ -146,6 +151,9 @@ export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
   const all = found || loaded.length > 0 ? [...(found?.expressions ?? []), ...loaded] : undefined;
   const checkOptions = { ...settings, scrapeIntervalMillis, queryOffsetMillis, rules };
   const check = all && new ExpressionCheck(all, checkOptions);
+  const [known, coming] = [documentsOf(before), documentsOf(after)];
+  const thinning = ThinningCheck.of(all ?? [], known, coming, scrapeIntervalMillis);
+  let thinned = 0;
   const tally = new EffectTally(request.maxIds);
   const counts = new RuleCounts(before, after, options);
   const passed = new PassedSeries();
@@ -162,6 +170,8 @@ export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
     passed.add(metric, current);
     doubts.add(metric, current);
     check?.add(metric, old, current);
+    thinning?.add(metric, old, current);
+    if (current.thinnedMillis !== undefined) thinned += 1;
     inputs.add(metric, current);
     for (const result of current.results) if (result.hasBuckets) bucketed.add(result.metric.name);
     for (const result of current.results)
@@ -170,7 +180,7 @@ export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
   });
   const { cadences, warnings: late } = await inputs.finish(summary);
   const effect = tally.finish();
-  const report = check?.report({
+  const checked = check?.report({
     ...effect,
     cadences,
     predict: (metric, readAs) => {
@@ -178,6 +188,7 @@ export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
       return [predict(before, metric, options, type), predict(after, metric, options, type)];
     },
   });
+  const report = checked && settings.passesOriginals ? withThinning(checked, thinning) : checked;
   const namespaces = files.map(({ namespace }) => namespace);
   const overflowing = [...effect.after.overflowing.values()].reduce((sum, each) => sum + each, 0);
   return {
@@ -187,6 +198,7 @@ export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
       before: effect.before.count,
       after: effect.after.count,
       overflowing,
+      ...(thinning && { thinned }),
     },
     aggregator: describeSettings(settings),
     queryOffsetSeconds: queryOffsetMillis / 1_000,
@@ -211,6 +223,15 @@ export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
       ...(passed.lacksTypes && summary.types.size === 0 ? [noMetadata] : []),
     ],
   };
+}
+
+function documentsOf(namespaces: Namespaces): RulesByNamespace {
+  return definitionsIn(Array.from(namespaces.values(), ({ ruleSet }) => ruleSet));
+}
+
+function withThinning(report: ExpressionReport, thinning?: ThinningCheck): ExpressionReport {
+  const broken = thinning?.withBroken(report.broken) ?? report.broken;
+  return { ...report, broken, affected: Math.max(report.affected, broken.length) };
 }
 
 function unreadWarning(message: string): DryRunWarning {

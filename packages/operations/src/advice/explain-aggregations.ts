@@ -9,7 +9,7 @@ import {
 
 /** Whether one version of a rule matches a series, and if not, why. */
 export type RuleVerdict = Omit<ExplainedRule, "kind" | "uuid" | "pipelines"> & {
-  readonly kind: ExplainedRule["kind"] | "aggregation";
+  readonly kind: ExplainedRule["kind"] | "aggregation" | "thinning";
 };
 
 /** What the planner has decided of the rules that match a series now. */

@@ -17,6 +17,7 @@ import {
 import { describeOptions } from "../rules/describe-rule.ts";
 import { emptyRuleSet } from "../rules/planned-change.ts";
 import { type Applied, explainAggregations, type RuleVerdict } from "./explain-aggregations.ts";
+import { explainThinning } from "./explain-thinning.ts";
 import type { RuleSource } from "./rule-source.ts";
 
 /** The input of {@link explainSeries}. */
@@ -42,7 +43,12 @@ export interface SeriesExplanation {
   readonly rules: readonly RuleVerdict[];
   /** What the aggregator does with the series; undefined without its settings. */
   readonly aggregator:
-    | { readonly isPassedThrough: boolean; readonly outputs: readonly ExplainedOutput[] }
+    | {
+        readonly isPassedThrough: boolean;
+        /** Present if it passes through with only one sample in each interval of this length. */
+        readonly thinnedMillis?: number;
+        readonly outputs: readonly ExplainedOutput[];
+      }
     | undefined;
   /** What M3 does with the series. The pipelines are described in words. */
   readonly m3: {
@@ -82,6 +88,8 @@ export function explainSeries(source: RuleSource, request: ExplainRequest): Seri
     explainAggregations(rulesOf(name), metric, atMillis, applied),
   );
   const rules = [...aggregations, ...ofM3].filter((rule) => !isForOtherMetric(rule, metric));
+  if (prediction?.isPassedOn === true)
+    rules.push(...explainThinning(rulesOf(defaultNamespace), metric, atMillis, prediction));
   const version = source.versions.get(namespace) ?? 0;
   const match = matchJson({ metric, namespace, timeMillis: atMillis, version }, result);
   return {
@@ -96,7 +104,11 @@ export function explainSeries(source: RuleSource, request: ExplainRequest): Seri
   };
 }
 
-function outputsOf({ isPassedOn, results }: Prediction): SeriesExplanation["aggregator"] {
+function outputsOf({
+  isPassedOn,
+  thinnedMillis,
+  results,
+}: Prediction): SeriesExplanation["aggregator"] {
   const outputs = results.map(({ metric, meaning, plans: [plan] }) => ({
     id: metric.id,
     meaning: meaning.text,
@@ -104,7 +116,11 @@ function outputsOf({ isPassedOn, results }: Prediction): SeriesExplanation["aggr
     delayMillis: plan.delayMillis,
     storagePolicies: plan.isFinest ? undefined : plan.storagePolicies,
   }));
-  return { isPassedThrough: isPassedOn, outputs };
+  return {
+    isPassedThrough: isPassedOn,
+    ...(thinnedMillis !== undefined && { thinnedMillis }),
+    outputs,
+  };
 }
 
 function pipelinesOf(result: Explanation["result"]): Omit<SeriesExplanation["m3"], "match"> {

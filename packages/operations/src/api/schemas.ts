@@ -326,6 +326,7 @@ export const dryRunResult: z.ZodType<DryRunResult> = named(
       before: count.describe("The series that a receiver gets with the stored rules."),
       after: count.describe("The series that a receiver would get after the change."),
       overflowing: count.describe("Outputs that a rule's limit would merge into overflow series."),
+      thinned: count.optional().describe("The series that the thinning rule would thin out."),
     }),
     aggregator: z
       .object({

@@ -4,7 +4,13 @@
  */
 import { hash } from "node:crypto";
 import { type RuleStore, RuleStoreError } from "@quorate/rule-store";
-import { definitionsOf, formatRules, type RuleDocument, type RuleSet } from "@quorate/rules";
+import {
+  definitionsOf,
+  diffRules,
+  formatRules,
+  type RuleDocument,
+  type RuleSet,
+} from "@quorate/rules";
 import { OperationError } from "../io/operation-error.ts";
 import { foundOf, loadReaders } from "../readers/stored-readers.ts";
 import { type ReaderTiming, withTiming } from "../readers/timing.ts";
@@ -55,9 +61,15 @@ export async function brokenReaderEffects(
   if (last?.key === key) return last.effects;
   const { changedRules, concernedBy, ReaderCheck, readerNameOf } =
     await import("../readers/reader-check.ts");
-  const check = new ReaderCheck(concernedBy(changedRules(before, after), expressions), timing);
+  const { ThinningCheck } = await import("../advice/thinning-check.ts");
+  const concerned = concernedBy(changedRules(before, after), expressions);
+  const check = new ReaderCheck(concerned, timing);
+  const broken = check.brokenBy(before, after);
+  // A change of the thinning rule can concern every reader.
+  const judged = changes.some(changesThinning) ? expressions : concerned;
+  const thinning = ThinningCheck.of(judged, before, after, timing.scrapeIntervalMillis);
   const effects = [
-    ...check.brokenBy(before, after).map((each) => effectOf(each, readerNameOf(each))),
+    ...(thinning?.withBroken(broken) ?? broken).map((each) => effectOf(each, readerNameOf(each))),
     ...uncheckedEffects(check.uncheckedBy(before, after)),
   ];
   lastVerdicts.set(store, { key, effects });
@@ -111,6 +123,10 @@ async function otherRules(
     if (stored?.ruleSet.tombstoned === false) rules.set(name, definitionsOf(stored.ruleSet));
   }
   return rules;
+}
+
+function changesThinning({ before, after }: NamespaceChange): boolean {
+  return diffRules(before, after).some(({ kind }) => kind === "thinning");
 }
 
 function unlessDenied(error: unknown): undefined {
