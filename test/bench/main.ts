@@ -7,7 +7,11 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 
 import { etcdBinary } from "../support/etcd-process.ts";
-import { measureAggregator, measureLargeMetric } from "./aggregator/aggregator-bench.ts";
+import {
+  measureAggregator,
+  measureLargeMetric,
+  measureThinning,
+} from "./aggregator/aggregator-bench.ts";
 import { vmagent, vmagentVersion } from "./aggregator/contenders.ts";
 import { measureLargePair } from "./aggregator/large-pair-bench.ts";
 import { measureMix } from "./aggregator/mix-bench.ts";
@@ -84,12 +88,16 @@ async function run(options: BenchOptions): Promise<void> {
   if (hasAggregator && vmagent !== undefined)
     process.stdout.write(`compared with ${await vmagentVersion(vmagent)}\n`);
   const largeCount = options.scale.series * 100;
-  const mixParts = parts.filter((part) => part !== "large-pair" && part !== "large-metric");
+  const mixParts = parts.filter(
+    (part) => !["large-pair", "large-metric", "thinning"].includes(part),
+  );
   if (hasAggregator && (parts.length === 0 || mixParts.length > 0))
     for await (const line of measureMix(options.scale.series, mixParts))
       process.stdout.write(`${line}\n`);
   if (hasAggregator && parts.includes("large-metric"))
     process.stdout.write(`${await measureLargeMetric(largeCount)}\n`);
+  if (hasAggregator && parts.includes("thinning"))
+    process.stdout.write(`${await measureThinning(options.scale.series * 10)}\n`);
   if (hasAggregator && parts.includes("large-pair"))
     for await (const line of measureLargePair(largeCount)) process.stdout.write(`${line}\n`);
   if (hasAggregator && parts.length === 0)

@@ -12,6 +12,7 @@ import { cpuSeconds, memoryOf } from "../process-usage.ts";
 import { digits, layOut } from "../table.ts";
 import {
   type Contender,
+  dedupMillis,
   keptSeries,
   startAggregator,
   startVmagent,
@@ -94,6 +95,59 @@ export async function measureLargeMetric(count: number): Promise<string> {
     ["slowest response, ms", run.slowestMillis],
     ["restart after a kill, s", [(performance.now() - killedMillis) / 1_000]],
   ]);
+}
+
+/**
+ * Thins series to one sample in four, beside passing them through, and beside vmagent's
+ * deduplication. The timestamps are 15 s apart, and the scrapes come four in each of vmagent's
+ * intervals, if the machine keeps up.
+ */
+export async function measureThinning(count: number): Promise<string> {
+  const load = new SeriesLoad("grpc_server_handled_total", count);
+  const scrapes = 8;
+  const measure = async (contender: Contender | undefined, isPaced = false) => {
+    if (contender === undefined) return [];
+    const run = new Run(load, contender);
+    const firstMillis = Date.now() - 15_000 * (4 + scrapes);
+    const delivery: Delivery = {
+      ...remoteWrite(load),
+      body: (index, scrape) =>
+        load.remoteWrite(index, scrape, false, firstMillis + 15_000 * scrape),
+      // A response means that the samples are taken. What is sent later is waited for below.
+      done: () => Infinity,
+    };
+    const scrapeAll = async (times: number): Promise<void> => {
+      for (let left = times; left > 0; left -= 1)
+        await Promise.all([run.scrape(1, delivery), pause(isPaced ? dedupMillis / 4 : 0)]);
+      for (let sent = -1; sent !== contender.sent(); await pause(2_000)) sent = contender.sent();
+    };
+    await scrapeAll(4);
+    const [seconds, sent] = [await cpuSeconds([contender.pid]), contender.sent()];
+    await scrapeAll(scrapes);
+    return [
+      (((await cpuSeconds([contender.pid])) - seconds) * 1e6) / (scrapes * count),
+      (await memoryOf([contender.pid])).residentBytesMax / count,
+      (4 * (contender.sent() - sent)) / (scrapes * count),
+    ];
+  };
+  const measureOwn = async (rules: object) => {
+    await using aggregator = await startAggregator("send", [], rules);
+    return await measure(aggregator);
+  };
+  const passing = await measureOwn({ rules: [] });
+  // An exception by a label makes the aggregator read all labels of every series.
+  const except = ["up", '{job="fast"}'];
+  const thinning = await measureOwn({ thinning: [{ interval: "1m", except }] });
+  await using peer = vmagent === undefined ? undefined : await startVmagent(vmagent, "thinner");
+  const deduplicating = await measure(peer, true);
+  const titles = ["us a sample", "peak resident bytes a series", "samples sent of four"];
+  const beside = (others: readonly number[], name: string): string =>
+    tableOf(
+      `thinning, ${digits(count)} series`,
+      titles.map((title, at) => [title, [thinning[at] ?? Number.NaN, others[at] ?? Number.NaN]]),
+      ["thinned", name],
+    );
+  return beside(passing, "passed on") + beside(deduplicating, "vmagent");
 }
 
 export function tableOf(

@@ -25,6 +25,8 @@ const vmagentRule = {
   without: [...podLabels, "service.instance.id"],
 };
 const shardSetCount = 4;
+/** vmagent deduplicates by its own clock, so this is shorter than the minute that it stands for. */
+export const dedupMillis = 20_000;
 
 /** A program that is measured. */
 export interface Contender extends AsyncDisposable {
@@ -57,12 +59,13 @@ export interface Router extends Contender {
 export async function startAggregator(
   originals: "drop" | "send",
   flags: readonly string[] = [],
+  own: object = rules,
 ): Promise<Aggregator> {
   const receiver = await Receiver.start();
   // On 127.0.0.1, a free port is reserved by a UDP socket.
   const statsd = { host: "127.0.0.2", port: (await freePorts(1))[0] ?? 0 };
   const program = await AggregatorProgram.start({
-    rules,
+    rules: own,
     flags: [
       ...[`--remote-write-url=${receiver.url}`, `--originals=${originals}`],
       `--statsd-address=${statsd.host}:${statsd.port}`,
@@ -161,10 +164,13 @@ export async function vmagentVersion(binary: string): Promise<string> {
   return (stdout + stderr).trim() || "vmagent of an unknown version";
 }
 
-/** @param role - Whether it has the rule, or splits the series among four URLs as a router does. */
+/**
+ * @param role - Whether it has the rule, splits the series among four URLs as a router does, or
+ *   keeps one sample in each {@link dedupMillis}.
+ */
 export async function startVmagent(
   binary: string,
-  role: "aggregator" | "router" = "aggregator",
+  role: "aggregator" | "router" | "thinner" = "aggregator",
   own: readonly object[] = [vmagentRule],
 ): Promise<Contender & Layout> {
   const receiver = await Receiver.start();
@@ -178,6 +184,7 @@ export async function startVmagent(
       `-remoteWrite.url=${receiver.url}`,
       `-remoteWrite.streamAggr.config=${join(directory, "rules.yml")}`,
     ],
+    thinner: [`-remoteWrite.url=${receiver.url}`, `-streamAggr.dedupInterval=${dedupMillis}ms`],
     router: [
       ...Array.from({ length: shardSetCount }, (_, at) => `-remoteWrite.url=${receiver.url}?${at}`),
       "-remoteWrite.shardByURL",

@@ -48,9 +48,14 @@ export class SeriesLoad {
   }
 
   /** A compressed request of remote write 1.0. */
-  remoteWrite(request: number, scrape: number, isShuffled = false): Uint8Array {
+  remoteWrite(
+    request: number,
+    scrape: number,
+    isShuffled = false,
+    atMillis = Date.now(),
+  ): Uint8Array {
     const { bytes, ends } = this.#encoded[request] ?? { bytes: Buffer.alloc(0), ends: [] };
-    const time = new protobuf.Writer().int64(Date.now()).finish();
+    const time = new protobuf.Writer().int64(atMillis).finish();
     for (const [index, end] of ends.entries()) {
       bytes.writeDoubleLE(valueOf(index, scrape), end - sampleBytes);
       bytes.set(time, end - time.length);
