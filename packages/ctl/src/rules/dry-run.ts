@@ -1,4 +1,9 @@
-import { counted, dryRun as predictChange, readStoredRules } from "@quorate/operations";
+import {
+  counted,
+  dryRun as predictChange,
+  readStoredRules,
+  receiverSight,
+} from "@quorate/operations";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
 import { printDryRun, uncheckedText } from "./dry-run-text.ts";
@@ -29,6 +34,8 @@ export async function dryRun(context: Context, flags: DryRunFlags): Promise<void
   const files = await readRuleFile(context, flags.file, flags.namespace);
   const sources = await sourcesOf(context, flags);
   const { found, ages } = await readersOf(context, flags);
+  const { unseen } = await receiverSight(sources.prometheus, found);
+  for (const line of unseen) output.note(`Warning: ${line}`);
   for (const line of [...ages, ...(found?.problems ?? [])]) output.note(line);
   const store = await openRules(context, flags);
   const result = await predictChange({
