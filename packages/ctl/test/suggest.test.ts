@@ -48,6 +48,12 @@ test("rules suggest prints a file that applies, and then leaves the metric alone
   assert.equal(applied.code, 0, applied.stderr);
   const { stdout } = await quoratectl(["rules", "suggest", series, alerts, ...flags]);
   assert.match(stdout, /rules: \[\].*open, 20 series: the stored rule "open" covers it/s);
+
+  const labelled = lines.map((line, pod) => line.replace("}", `,pod_ip="${pod}"}`));
+  const later = `--series=${file("later.txt", labelled.join("\n"))}`;
+  const stale = await quoratectl(["rules", "suggest", later, alerts, ...flags]);
+  assert.match(stale.stdout, /"open" no longer saves any of them; without pod_ip it would save 19/);
+  assert.match(stale.stderr, /would save 19 more series without pod_ip: see suggest -f/);
 });
 
 test("rules suggest says if aggregating saves little, and what drops would add", async () => {

@@ -16,6 +16,7 @@ export { readQueryCounts } from "./advice/query-counts.ts";
 export { readReceiver, receiverSight } from "./advice/receivers.ts";
 export { originName, type ReaderOrigin, refreshReaders } from "./advice/refresh-readers.ts";
 export { compileFiles, compileStored, type RuleSource } from "./advice/rule-source.ts";
+export { type MaintainRequest, maintainRules } from "./advice/maintain.ts";
 export { findReaders, suggest, type SuggestRequest } from "./advice/suggest.ts";
 export { describeMetric, type MetricDetails, topMetrics } from "./advice/top.ts";
 export { type Verification, type VerifiedQuery, verify } from "./advice/verify.ts";

@@ -33,7 +33,11 @@ export { formatAdvice } from "./suggest/advice-file.ts";
 export type { Advice, SuggestOptions } from "./suggest/advice.ts";
 export { costliestMetrics, type MetricCost } from "./suggest/costs.ts";
 export { processLabel, prometheusMetric } from "./suggest/family-rule.ts";
-export { type Reader, Readers } from "./suggest/readers.ts";
+export { type Maintained, maintainDrops } from "./suggest/maintained-drops.ts";
+export { type CommentedRule, MaintainedRules } from "./suggest/maintained-rules.ts";
+export { placeOf, type Reader, Readers } from "./suggest/readers.ts";
+export { type Change, type OwnRule, type Revision, reviseRules } from "./suggest/revisions.ts";
+export { RuleYield } from "./suggest/rule-yields.ts";
 export { SeriesTable } from "./suggest/series-table.ts";
 export { suggestRules } from "./suggest/suggest.ts";
 export {

@@ -306,8 +306,20 @@ export const rulesCommands: Group<Context> = {
           "rules suggest --prometheus http://127.0.0.1:9090 --expressions dashboards --relabel prometheus",
           "drops to paste into a remote write, with nothing to run",
         ],
+        [
+          "rules suggest -f rules.yaml --prometheus http://127.0.0.1:9090 --expressions dashboards > next.yaml",
+          "the next version of a file",
+        ],
       ],
       flags: {
+        file: text({
+          short: "f",
+          placeholder: "FILE",
+          help: "the rules in force, or with --relabel the pasted drops: print their next version; uses no store",
+        }),
+        "exit-code": toggle({
+          help: "with --file, exit with code 1 if a reader is broken or a worthwhile saving is open",
+        }),
         ...sources,
         expressions: texts({
           placeholder: "PATH",

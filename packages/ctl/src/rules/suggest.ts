@@ -1,6 +1,7 @@
 import {
   counted,
   findReaders,
+  maintainRules,
   readStoredRules,
   type StoredRules,
   suggest as suggestRules,
@@ -16,9 +17,10 @@ import { openRules } from "./rule-access.ts";
 import { type SettingFlags, settingsOf } from "./setting-flags.ts";
 import { type SourceFlags, sourcesOf } from "./source-flags.ts";
 import { suggestDrops } from "./suggest-drops.ts";
+import { type FileFlags, printNextVersion, readRulesInForce } from "./suggest-file.ts";
 
 /** Flags of `quoratectl rules suggest`; durations in milliseconds. */
-export interface SuggestFlags extends SourceFlags, ReaderFlags, Omit<SettingFlags, "aggregator"> {
+export interface SuggestFlags extends FileFlags, SourceFlags, ReaderFlags, Omit<SettingFlags, "aggregator"> {
   readonly "ignore-stored": boolean;
   readonly unread: "keep" | "aggregate" | "drop" | undefined;
   readonly relabel?: Spelling | undefined;
@@ -30,11 +32,14 @@ export interface SuggestFlags extends SourceFlags, ReaderFlags, Omit<SettingFlag
 }
 
 /** Prints the rules that save the most series and change the value of no known expression. */
-export async function suggest(context: Context, flags: SuggestFlags): Promise<void> {
+export async function suggest(context: Context, given: SuggestFlags): Promise<void> {
   const { output } = context;
+  const flags = { ...given, "ignore-stored": given["ignore-stored"] || given.file !== undefined };
+  checkFileFlags(flags);
   const options = optionsOf(flags);
   if (flags.relabel !== undefined)
     return await suggestDrops(context, flags, flags.relabel, options);
+  const inForce = flags.file === undefined ? undefined : await readRulesInForce(context, flags.file);
   const sources = await sourcesOf(context, flags);
   const stored = await readStored(context, flags);
   const { found, ages } = await expressionsOf(context, flags);
@@ -53,6 +58,11 @@ export async function suggest(context: Context, flags: SuggestFlags): Promise<vo
     );
   }
   const settings = await settingsOf(context, flags, !flags["ignore-stored"]);
+  if (inForce !== undefined) {
+    const next = await maintainRules({ ...inForce, readers, settings, sources, options });
+    const warnings = next.warnings.filter(({ kind }) => kind !== "missing-series");
+    return await printNextVersion(context, flags, next, warnings.map(({ message }) => message));
+  }
   const advice = await suggestRules({ readers, stored, settings, sources, options });
   const { series: count, seriesAfter, expressions } = advice;
   const warnings = advice.warnings.map(({ message }) => message);
@@ -86,7 +96,22 @@ export async function suggest(context: Context, flags: SuggestFlags): Promise<vo
   for (const { kind, message } of advice.warnings)
     if (kind !== "missing-series") output.note(`Warning: ${message}`);
   for (const line of remarks) output.note(line);
-  output.note(`${summary} Try them with: rules dry-run -f FILE`);
+  const next = flags["ignore-stored"]
+    ? "Keep them up to date with: rules suggest -f FILE"
+    : "Try them with: rules dry-run -f FILE";
+  output.note(`${summary} ${next}`);
+}
+
+function checkFileFlags(flags: SuggestFlags): void {
+  const problems = [
+    flags["exit-code"] === true &&
+      flags.file === undefined &&
+      "--exit-code judges the rules in force: expected them with -f FILE",
+    flags.file === "-" &&
+      flags.series.includes("-") &&
+      "--file and --series both read standard input: expected a file for one of them",
+  ].filter((problem) => problem !== false);
+  if (problems.length > 0) throw new CommandLineError(problems);
 }
 
 /** Says under which query offset the alerts hold, and what a larger one would gain. */
@@ -119,6 +144,10 @@ function furtherSavingsText(advice: Awaited<ReturnType<typeof suggestRules>>): r
   const [costliest] = advice.costlyReaders ?? [];
   const changed = new Set(suggestions.flatMap(({ changes = [] }) => changes)).size;
   return [
+    ...advice.openSavings.map(
+      ({ rule, labels, savedSeries }) =>
+        `The stored rule "${rule}" would save ${savedSeries} more series without ${labels.join(", ")}: see suggest -f.`,
+    ),
     aggregated < series / 10 &&
       `Little is to be had by aggregating: it saves ${share(aggregated)}.` +
         (needed > 0 ? ` Known expressions need ${share(needed)} of the series as they are.` : ""),

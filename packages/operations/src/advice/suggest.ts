@@ -1,5 +1,5 @@
 /** Suggests aggregation rules that save series and change the value of no known expression. */
-import { predict, type Prediction } from "@quorate/planner";
+import { predict, type Prediction, type SeriesType } from "@quorate/planner";
 import {
   type Advice,
   type Drops,
@@ -25,6 +25,7 @@ import { loadedQueryOffset, loadedRules } from "./loaded-rules.ts";
 import type { FoundExpressions } from "./read-expressions.ts";
 import { receiverSight } from "./receivers.ts";
 import { compileStored } from "./rule-source.ts";
+import { type OpenSaving, StoredSavings } from "./stored-savings.ts";
 
 /** A reason to trust the suggestions less. */
 export interface SuggestWarning {
@@ -61,6 +62,13 @@ export interface SuggestRequest {
   readonly options: Omit<SuggestOptions, "latenessMillis" | "scope">;
   /** Whether the result has `drops`. That needs `dropsUnread`. @default false */
   readonly listsDrops?: boolean;
+  /** Further rules in force, which the suggestions may replace. */
+  readonly own?: {
+    /** Is shown each series. Returns the type that a rule states for it. */
+    add(metric: Metric, type: SeriesType | undefined): string | undefined;
+    /** Whether a metric was read behind its rule, so that its timing is not that of the scrapes. */
+    isResult(name: string): boolean;
+  };
 }
 
 /** The suggested rules, and why the other metrics get none. */
@@ -75,7 +83,9 @@ export interface Suggestions extends Advice {
    */
   readonly seriesAfterDrops?: number;
   /** The whole metrics that a sender can drop by itself. */
-  readonly drops?: Drops;
+  readonly drops?: Drops & { readonly counts: ReadonlyMap<string, number> };
+  /** The stored rules that would save more without further labels. */
+  readonly openSavings: readonly OpenSaving[];
   /** How many expressions the rules were checked against. */
   readonly expressions: number;
   /** The `rule_query_offset` under which alerts and recording rules were judged. */
@@ -152,6 +162,7 @@ export async function suggest(request: SuggestRequest): Promise<Suggestions> {
   const table = new SeriesTable();
   const covered = new Map<string, string>();
   const streams = new Map<string, Stream[]>();
+  const savings = new StoredSavings();
   const eventually = {
     ...settings,
     storagePolicies: [],
@@ -159,9 +170,11 @@ export async function suggest(request: SuggestRequest): Promise<Suggestions> {
     atMillis: farFuture,
   };
   const found = await streamSeries(sources, (metric, type) => {
-    table.add(metric, type);
+    const stated = request.own?.add(metric, type);
+    table.add(metric, type ?? stated);
     if (stored.size === 0) return;
     const prediction = predict(stored, metric, eventually, type);
+    savings.add(metric, prediction, type);
     noteStreams(streams, metric, prediction, settings.latenessMillis);
     const rule = covered.has(metric.name) ? undefined : coveringRule(metric, prediction);
     if (rule !== undefined) covered.set(metric.name, rule);
@@ -194,7 +207,9 @@ export async function suggest(request: SuggestRequest): Promise<Suggestions> {
   const late = first.leftAlone.filter(({ cause }) => cause === "delay");
   const aggregated = first.suggestions.filter(({ seriesAfter }) => seriesAfter > 0);
   const cadences = await found.cadencesOf(
-    [...aggregated, ...late].flatMap(({ names = [] }) => names),
+    [...aggregated, ...late]
+      .flatMap(({ names = [] }) => names)
+      .filter((name) => request.own?.isResult(name) !== true),
   );
   const advice = cadences.size === 0 ? first : suggestRules({ ...input, cadences }, options);
   const warnings = [...doubts, ...gaps.map((gap) => warning("missing-series", gap))];
@@ -215,12 +230,17 @@ export async function suggest(request: SuggestRequest): Promise<Suggestions> {
     options.dropsUnread
       ? advice
       : suggestRules({ ...input, cadences }, { ...options, dropsUnread: true });
-  const drops = async (): Promise<Drops> => {
+  const drops = async (): Promise<NonNullable<Suggestions["drops"]>> => {
     const external = sources.prometheus ? await externalLabelsOf(sources.prometheus) : [];
     const knowsLabel = (label: string): boolean =>
       gaps.length === 0 && external.every(({ name }) => name !== label);
-    return findDrops(advice, { table, readers, knowsLabel });
+    const counts = new Map(Array.from(table.metrics, ([name, { count }]) => [name, count]));
+    return { ...findDrops(advice, { table, readers, knowsLabel }), counts };
   };
+  const further = suggestRules(
+    { table: savings.results, types, externalLabels, readers, covered: new Map() },
+    { ...options, dropsUnread: false, aggregatesUnread: false },
+  );
   return {
     ...(request.listsDrops === true && { drops: await drops() }),
     series: count,
@@ -234,6 +254,7 @@ export async function suggest(request: SuggestRequest): Promise<Suggestions> {
     ),
     warnings,
     ...advice,
+    ...savings.explain(advice, further),
   };
 }
 

@@ -64,6 +64,7 @@ export const advisedOffsetMillis: number = offsetFor(latenessMillis);
 export class ReaderCheck {
   readonly readers: Readers;
   readonly timing: ReaderTiming;
+  readonly #planOptions: typeof planOptions;
   readonly #expressions: readonly PlacedExpression[];
   /** The names that Prometheus' recording rules make. They are no inputs of the aggregator. */
   readonly #recorded: ReadonlySet<string>;
@@ -71,6 +72,7 @@ export class ReaderCheck {
   constructor(expressions: readonly PlacedExpression[], timing: ReaderTiming) {
     this.#expressions = expressions;
     this.timing = timing;
+    this.#planOptions = { ...planOptions, latenessMillis: timing.latenessMillis ?? latenessMillis };
     this.readers = new Readers(expressions);
     this.#recorded = new Set(
       expressions.flatMap(({ rule }) => (rule?.kind === "record" ? rule.name : [])),
@@ -199,7 +201,7 @@ export class ReaderCheck {
     const concerned = this.#expressions.filter(({ rule, text }) => rule ?? texts.has(text));
     const rules = [...after.values()].flatMap(({ aggregationRules = [] }) => aggregationRules);
     const { scrapeIntervalMillis = 15_000, queryOffsetMillis } = this.timing;
-    const options = { ...planOptions, scrapeIntervalMillis, queryOffsetMillis, rules };
+    const options = { ...this.#planOptions, scrapeIntervalMillis, queryOffsetMillis, rules };
     const check = new ExpressionCheck(concerned, options);
     const [old, current] = [compile(before), compile(after)];
     const names = new Set(inputs.map(({ series }) => series.name));
@@ -220,7 +222,7 @@ export class ReaderCheck {
 
   #predict(rules: ReadonlyMap<string, CompiledRules>, metric: Metric, types?: Types): Prediction {
     const type = types?.get(metric.name) ?? likelyTypeOf(metric.name, this.readers);
-    return predict(rules, metric, planOptions, type);
+    return predict(rules, metric, this.#planOptions, type);
   }
 }
 

@@ -9,6 +9,8 @@ export interface ReaderTiming {
   readonly scrapeIntervalMillis?: number | undefined;
   /** Prometheus' `rule_query_offset`. */
   readonly queryOffsetMillis?: number | undefined;
+  /** The aggregator's lateness. It is not stored. */
+  readonly latenessMillis?: number | undefined;
 }
 
 export async function readTiming(notes: Notes, call: CallOptions): Promise<ReaderTiming> {

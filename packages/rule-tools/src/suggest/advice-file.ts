@@ -90,6 +90,33 @@ function idText({ metric, label, example, pattern, savedSeries, neededBy }: IdLa
 }
 
 function ruleText(suggestion: Suggestion): string {
+  const text = formatRules({ aggregationRules: [suggestion.rule] });
+  return comment(commentOn(suggestion), "  ") + text.replace(/^rules:\n/, "");
+}
+
+/** Matches the lines of {@link commentOn}, to tell them from those that people have added. */
+export const writtenComment: RegExp = new RegExp(
+  `^(?:${[
+    "Saves \\d",
+    "Read by .*\\)$",
+    "Read by \\S+$",
+    "and (?:by )?\\d+ more",
+    "NOTHING KNOWN READS IT",
+    "Changes .*: (?:it|only) ",
+    "No longer interval: ",
+    "Only the buckets that no threshold",
+    "Other series of this metric are read",
+    "Panels by \\S+ show one line",
+    "No metadata gives its type",
+    "A selector with an offset reads",
+    "irate\\(\\) keeps its value",
+    "If the label replica names",
+    "A sum of native histograms",
+  ].join("|")})`,
+);
+
+/** The lines of the comment above a suggested rule. The first states its saving. */
+export function commentOn(suggestion: Omit<Suggestion, "metric" | "names" | "rule">): string[] {
   const {
     series,
     seriesAfter,
@@ -97,11 +124,10 @@ function ruleText(suggestion: Suggestion): string {
     intervalReason,
     caveats = [],
     changes = [],
-    rule,
   } = suggestion;
   const isDrop = seriesAfter === 0;
   const more = readBy.length - shownReaders;
-  const lines = [
+  return [
     isDrop
       ? `Saves ${series}: these series are dropped.`
       : `Saves ${series - seriesAfter}: ${series} series become ${seriesAfter}.`,
@@ -117,7 +143,6 @@ function ruleText(suggestion: Suggestion): string {
     ...(intervalReason === undefined ? [] : [`No longer interval: ${intervalReason}`]),
     ...caveats,
   ];
-  return comment(lines, "  ") + formatRules({ aggregationRules: [rule] }).replace(/^rules:\n/, "");
 }
 
 /**

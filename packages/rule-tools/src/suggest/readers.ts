@@ -34,6 +34,8 @@ export interface UnreadableExpression {
 
 /** An index from metric names to the expressions that read them. */
 export class Readers {
+  /** The expressions that were given. */
+  readonly expressions: readonly PlacedExpression[];
   readonly unreadable: readonly UnreadableExpression[];
   /** The number of distinct expressions that could be parsed. */
   readonly count: number;
@@ -50,6 +52,7 @@ export class Readers {
   readonly #unparsed: { readonly place: string; readonly words: ReadonlySet<string> }[] = [];
 
   constructor(expressions: readonly PlacedExpression[]) {
+    this.expressions = expressions;
     const policy = new Policy(expressions);
     const analyses = new Map<string, Analysis>();
     const seen = new Map<string, PlacedExpression[]>();
