@@ -16,7 +16,7 @@ import {
 } from "@quorate/program";
 import type { Context } from "../program/context.ts";
 import { setAsideFlag } from "./set-aside-flag.ts";
-import { receiverFlags } from "./sign-in-flags.ts";
+import { receiverFlags, signInFlags } from "./sign-in-flags.ts";
 
 const namespace = text({
   short: "n",
@@ -404,9 +404,9 @@ export const rulesCommands: Group<Context> = {
       name: "verify",
       summary: "prove that rules save series, and that dashboards and alerts still say the same",
       details:
-        "Only reads, and needs no store. The rules that --raw has loaded count as expressions, too.\n" +
+        "Only reads, and needs no store. The rules that both servers have loaded count as expressions, too.\n" +
         "The exit code is 1 if a rule is harmful, 3 if one is unproved, and 4 if a server\n" +
-        "has failed. SigV4 and OAuth 2 sign in at --raw.",
+        "has failed. Credentials without a prefix sign in at --raw.",
       examples: [
         [
           "rules verify --raw http://127.0.0.1:9090 --aggregated http://127.0.0.1:9091 --expressions dashboards",
@@ -415,7 +415,7 @@ export const rulesCommands: Group<Context> = {
       ],
       flags: {
         raw: text({ placeholder: "URL", help: "Prometheus that has the raw data" }),
-        aggregated: text({ placeholder: "URL", help: "Prometheus that the aggregator writes to" }),
+        aggregated: text({ placeholder: "URL", help: "query API of the store that gets what is left" }),
         expressions: texts({
           placeholder: "PATH",
           help: "dashboards, rule files and query logs to run; can be repeated",
@@ -458,11 +458,8 @@ export const rulesCommands: Group<Context> = {
         }),
         tenant: text({ placeholder: "NAME", help: "X-Scope-OrgID for --raw" }),
         "token-file": text({ placeholder: "FILE", help: "bearer token for --raw" }),
-        "aggregated-tenant": text({ placeholder: "NAME", help: "X-Scope-OrgID for --aggregated" }),
-        "aggregated-token-file": text({
-          placeholder: "FILE",
-          help: "bearer token for --aggregated",
-        }),
+        ...signInFlags("aggregated"),
+        ...receiverFlags,
         ...reachSettings,
         environment,
       },
