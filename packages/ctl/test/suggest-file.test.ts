@@ -130,7 +130,8 @@ test("a dropped metric is not missing, and comes back for a panel", async () => 
     assert.match((await next(text, { series: pods(), panels: [panel], flags })).stderr, /Remove/);
   const summing = (await next(text, { ...shop, flags })).stdout;
   assert.match(summing, /without: \[node, pod\]/);
-  const dropping = await next(summing, { series: summed + "\n" + raw, panels: ["up"], flags });
+  const unread = { series: raw, panels: ["up"], flags: [...flags, "--min-saving=1"] };
+  const dropping = await next(summing, unread);
   assert.match(dropping.stdout, /outputs: \[\]/);
 });
 
@@ -154,7 +155,11 @@ test("hand-written rules and comments stay, and their faults are reported", asyn
   assert.match(stdout, /# the shop's\n {2}without: \[ip, node, pod\]\n {2}maxSeries: 500/);
   assert.match(stdout, /^- match: mails_total$/m);
   assert.match(stderr, /hand-written rule "carts_total" would save 39 more series without ip/);
-  const broken = await next(mine + own, { series: pods(), panels: ["carts_total", by("pod,node")] }, 1);
+  const broken = await next(
+    mine + own,
+    { series: pods(), panels: ["carts_total", by("pod,node")] },
+    1,
+  );
   assert.equal(broken.stdout, `${mine}# Ask Kim.\n# the shop's\n`);
   assert.match(broken.stderr, /hand-written rule "carts_total" breaks a reader: P /);
 });
@@ -196,7 +201,11 @@ test("a file that cannot be maintained is refused, and nothing is printed", asyn
     ["rules: []", ["--relabel=alloy"], /is no list of drops/],
   ] as const;
   for (const [text, flags, message] of cases) {
-    const { code, stdout, stderr } = await suggest(shop, `--file=${file("now.yaml", text)}`, ...flags);
+    const { code, stdout, stderr } = await suggest(
+      shop,
+      `--file=${file("now.yaml", text)}`,
+      ...flags,
+    );
     assert.deepEqual([code, stdout], [3, ""], stderr);
     assert.match(stderr, message);
   }

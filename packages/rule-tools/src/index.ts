@@ -1,7 +1,7 @@
 export { DelayCheck, describeDelay } from "./delay/delay-check.ts";
 export { offsetFor, rawStream, type Stream } from "./delay/result-age.ts";
 export { type Drops, findDrops } from "./drops/drops.ts";
-export { readPastedDrops } from "./drops/read-spellings.ts";
+export { type PastedDrops, readPastedDrops } from "./drops/read-spellings.ts";
 export { formatDrops, seriesOf } from "./drops/relabel-file.ts";
 export { pasteHints, type Spelling } from "./drops/spellings.ts";
 export { type Arrivals, EffectTally, type SeriesList } from "./effect.ts";

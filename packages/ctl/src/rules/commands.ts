@@ -415,7 +415,10 @@ export const rulesCommands: Group<Context> = {
       ],
       flags: {
         raw: text({ placeholder: "URL", help: "Prometheus that has the raw data" }),
-        aggregated: text({ placeholder: "URL", help: "query API of the store that gets what is left" }),
+        aggregated: text({
+          placeholder: "URL",
+          help: "query API of the store that gets what is left",
+        }),
         expressions: texts({
           placeholder: "PATH",
           help: "dashboards, rule files and query logs to run; can be repeated",

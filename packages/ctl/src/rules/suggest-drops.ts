@@ -22,9 +22,10 @@ import { Failure } from "../program/failure.ts";
 import { type ReaderFlags, readersOf } from "./readers.ts";
 import { type SettingFlags, settingsOf } from "./setting-flags.ts";
 import { type SourceFlags, sourcesOf } from "./source-flags.ts";
+import { type FileFlags, printNextDrops, readDropsInForce } from "./suggest-file.ts";
 
 /** The flags of `suggest` that matter here, besides those in its options. */
-interface DropFlags extends SourceFlags, ReaderFlags, Omit<SettingFlags, "aggregator"> {
+interface DropFlags extends FileFlags, SourceFlags, ReaderFlags, Omit<SettingFlags, "aggregator"> {
   readonly unread: string | undefined;
   readonly "min-saving": number | undefined;
 }
@@ -46,6 +47,8 @@ export async function suggestDrops(
 ): Promise<void> {
   const { output } = context;
   checkFlags(flags);
+  const inForce =
+    flags.file === undefined ? undefined : await readDropsInForce(context, flags.file, spelling);
   const sources = await sourcesOf(context, flags);
   const { found, ages } = await readersOf(context, { ...flags, "ignore-stored": true });
   const readers = await findReaders(found, sources.prometheus);
@@ -70,9 +73,17 @@ export async function suggestDrops(
     sources,
     stored: new Map(),
     settings: await settingsOf(context, { ...flags, originals: flags.originals ?? "send" }, false),
-    options: { ...options, dropsUnread: true, leastSaving: flags["min-saving"] ?? 0 },
+    options: {
+      ...options,
+      dropsUnread: true,
+      leastSaving: inForce ? 0 : (flags["min-saving"] ?? 0),
+    },
     listsDrops: true,
   });
+  if (inForce !== undefined) {
+    const { leastSaving } = options;
+    return await printNextDrops(context, flags, { ...inForce, readers, advice, leastSaving });
+  }
   const { series, expressions, drops = { metrics: [], keptFor: [], keptOtherwise: [] } } = advice;
   const { metrics } = drops;
   const saved = seriesOf(metrics);

@@ -1,8 +1,9 @@
 /** `quoratectl rules suggest -f`: the next version of a rule file, or of pasted drops. */
 import { isUtf8 } from "node:buffer";
-import { checkRuleFile, counted, type MaintainRequest } from "@quorate/operations";
+import { checkRuleFile, counted, type MaintainRequest, type suggest } from "@quorate/operations";
 import {
   type Change,
+  maintainDrops,
   type Maintained,
   type PastedDrops,
   readPastedDrops,
@@ -19,6 +20,19 @@ export interface FileFlags {
   readonly "exit-code"?: boolean;
 }
 
+type Advice = Awaited<ReturnType<typeof suggest>>;
+
+interface DropsInForce {
+  readonly text: string;
+  readonly pasted: PastedDrops;
+}
+
+interface DropAdvice extends Pick<MaintainRequest, "readers"> {
+  readonly advice: Advice;
+  /** The fewest series that further drops must save together. */
+  readonly leastSaving: number;
+}
+
 const verbs = { add: "Add", tighten: "Tighten", loosen: "Loosen", remove: "Remove" } as const;
 
 /** @throws {@link Failure} if the file has no valid rules. */
@@ -29,7 +43,10 @@ export async function readRulesInForce(
   const { name, text } = await readExactly(context, path, '"rules: []"');
   const spelling = readPastedDrops(text)?.spelling;
   if (spelling !== undefined)
-    throw new Failure("invalidInput", `${name} has drops, not rules: expected --relabel ${spelling}`);
+    throw new Failure(
+      "invalidInput",
+      `${name} has drops, not rules: expected --relabel ${spelling}`,
+    );
   const { files, problems } = checkRuleFile(name, Buffer.from(text));
   const errors = problems.filter(({ severity }) => severity === "error");
   if (errors.length > 0)
@@ -42,7 +59,7 @@ export async function readDropsInForce(
   context: Context,
   path: string,
   spelling: Spelling,
-): Promise<{ readonly text: string; readonly pasted: PastedDrops }> {
+): Promise<DropsInForce> {
   const { name, text } = await readExactly(context, path, "the output of suggest --relabel");
   const pasted = readPastedDrops(text);
   if (pasted?.spelling === spelling) return { text, pasted };
@@ -69,20 +86,43 @@ async function readExactly({ input }: Context, path: string, expected: string): 
   );
 }
 
+/** Prints the next version of pasted drops. @throws {@link Failure} for `--exit-code`. */
+export async function printNextDrops(
+  context: Context,
+  flags: FileFlags,
+  { text, pasted, readers, advice, leastSaving }: DropsInForce & DropAdvice,
+): Promise<void> {
+  const { drops = { metrics: [], keptFor: [] }, counts = new Map() } = advice;
+  const next = maintainDrops(text, pasted, {
+    ...drops,
+    counts,
+    readers: readers.readers,
+    leastSaving,
+  });
+  const warnings = advice.warnings.filter(({ kind }) => kind !== "nameless");
+  await printNextVersion(context, flags, { ...next, warnings });
+}
+
 /** Prints the next version, and notes each change. @throws {@link Failure} for `--exit-code`. */
 export async function printNextVersion(
   { output }: Context,
   flags: FileFlags,
-  { text, changes, findings }: Maintained,
-  warnings: readonly string[],
+  { text, changes, findings, warnings: all }: Maintained & Pick<Advice, "warnings">,
 ): Promise<void> {
+  const warnings = all.map(({ message }) => message);
   if (output.format === "json") await output.print({ text, changes, findings, warnings }, String);
   else output.writeData([text]);
-  for (const each of warnings) output.note(`Warning: ${each}`);
+  // Missing series were already reported while reading.
+  for (const { kind, message } of all)
+    if (kind !== "missing-series") output.note(`Warning: ${message}`);
   for (const line of [...changes.map(changeText), ...findings]) output.note(line);
   const summary = [
-    changes.length === 0 ? "Nothing changes." : `The next version has ${counted(changes.length, "change")}.`,
-    ...(findings.length === 0 ? [] : [`What is hand-written has ${counted(findings.length, "fault")}.`]),
+    changes.length === 0
+      ? "Nothing changes."
+      : `The next version has ${counted(changes.length, "change")}.`,
+    ...(findings.length === 0
+      ? []
+      : [`What is hand-written has ${counted(findings.length, "fault")}.`]),
   ].join(" ");
   if (flags["exit-code"] === true && changes.length + findings.length > 0)
     throw new Failure("error", summary);

@@ -20,7 +20,8 @@ import { suggestDrops } from "./suggest-drops.ts";
 import { type FileFlags, printNextVersion, readRulesInForce } from "./suggest-file.ts";
 
 /** Flags of `quoratectl rules suggest`; durations in milliseconds. */
-export interface SuggestFlags extends FileFlags, SourceFlags, ReaderFlags, Omit<SettingFlags, "aggregator"> {
+export interface SuggestFlags
+  extends FileFlags, SourceFlags, ReaderFlags, Omit<SettingFlags, "aggregator"> {
   readonly "ignore-stored": boolean;
   readonly unread: "keep" | "aggregate" | "drop" | undefined;
   readonly relabel?: Spelling | undefined;
@@ -39,7 +40,8 @@ export async function suggest(context: Context, given: SuggestFlags): Promise<vo
   const options = optionsOf(flags);
   if (flags.relabel !== undefined)
     return await suggestDrops(context, flags, flags.relabel, options);
-  const inForce = flags.file === undefined ? undefined : await readRulesInForce(context, flags.file);
+  const inForce =
+    flags.file === undefined ? undefined : await readRulesInForce(context, flags.file);
   const sources = await sourcesOf(context, flags);
   const stored = await readStored(context, flags);
   const { found, ages } = await expressionsOf(context, flags);
@@ -60,8 +62,7 @@ export async function suggest(context: Context, given: SuggestFlags): Promise<vo
   const settings = await settingsOf(context, flags, !flags["ignore-stored"]);
   if (inForce !== undefined) {
     const next = await maintainRules({ ...inForce, readers, settings, sources, options });
-    const warnings = next.warnings.filter(({ kind }) => kind !== "missing-series");
-    return await printNextVersion(context, flags, next, warnings.map(({ message }) => message));
+    return await printNextVersion(context, flags, next);
   }
   const advice = await suggestRules({ readers, stored, settings, sources, options });
   const { series: count, seriesAfter, expressions } = advice;

@@ -78,7 +78,11 @@ export async function maintainRules(
   const own = file.own.map((each): OwnRule => {
     const mend = mends.get(each.rule.name);
     const next = mend?.rule && counter.yieldOf(mend.rule);
-    return { ...each, yield: counter.yieldOf(each.rule), ...(mend && { mend: { ...mend, yield: next } }) };
+    return {
+      ...each,
+      yield: counter.yieldOf(each.rule),
+      ...(mend && { mend: { ...mend, yield: next } }),
+    };
   });
   const labelsOf = (names: readonly string[]): ReadonlySet<string> => counter.labelsOf(names);
   let choices = reviseRules(own, advice.suggestions, labelsOf, options.leastSaving);
@@ -157,7 +161,10 @@ class OwnCounter {
 }
 
 /** The given expressions. One that reads `x_bucket` at a store may mean the native histogram `x`. */
-function expressionsFor(rules: Rules, { readers: { readers } }: MaintainRequest): PlacedExpression[] {
+function expressionsFor(
+  rules: Rules,
+  { readers: { readers } }: MaintainRequest,
+): PlacedExpression[] {
   const names = new Set(rules.flatMap(({ filter }) => parseSelector(filter).names() ?? []));
   const renamed = [...names].flatMap((name) =>
     readers

@@ -20,7 +20,8 @@ export class StoredSavings {
 
   add(metric: Metric, { isPassedOn, results, aggregations }: Prediction, type?: string): void {
     const dropping = aggregations.filter(({ snapshot }) => snapshot.aggregate.dropsInputs);
-    const rule = dropping.find(({ snapshot }) => snapshot.aggregate.outputs.length > 0) ?? dropping[0];
+    const rule =
+      dropping.find(({ snapshot }) => snapshot.aggregate.outputs.length > 0) ?? dropping[0];
     if (isPassedOn || rule === undefined) return;
     const { snapshot } = rule;
     const result = results.find((each) => each.metric.name === metric.name)?.metric;

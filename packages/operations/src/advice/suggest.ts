@@ -83,7 +83,9 @@ export interface Suggestions extends Advice {
    */
   readonly seriesAfterDrops?: number;
   /** The whole metrics that a sender can drop by itself. */
-  readonly drops?: Drops & { readonly counts: ReadonlyMap<string, number> };
+  readonly drops?: Drops;
+  /** The number of series of each metric. It comes with `drops`. */
+  readonly counts?: ReadonlyMap<string, number>;
   /** The stored rules that would save more without further labels. */
   readonly openSavings: readonly OpenSaving[];
   /** How many expressions the rules were checked against. */
@@ -230,19 +232,19 @@ export async function suggest(request: SuggestRequest): Promise<Suggestions> {
     options.dropsUnread
       ? advice
       : suggestRules({ ...input, cadences }, { ...options, dropsUnread: true });
-  const drops = async (): Promise<NonNullable<Suggestions["drops"]>> => {
+  const drops = async (): Promise<Pick<Suggestions, "drops" | "counts">> => {
     const external = sources.prometheus ? await externalLabelsOf(sources.prometheus) : [];
     const knowsLabel = (label: string): boolean =>
       gaps.length === 0 && external.every(({ name }) => name !== label);
     const counts = new Map(Array.from(table.metrics, ([name, { count }]) => [name, count]));
-    return { ...findDrops(advice, { table, readers, knowsLabel }), counts };
+    return { drops: findDrops(advice, { table, readers, knowsLabel }), counts };
   };
   const further = suggestRules(
     { table: savings.results, types, externalLabels, readers, covered: new Map() },
     { ...options, dropsUnread: false, aggregatesUnread: false },
   );
   return {
-    ...(request.listsDrops === true && { drops: await drops() }),
+    ...(request.listsDrops === true && (await drops())),
     series: count,
     seriesAfter: left(advice),
     ...(readers.count > 0 && !lacksRules && { seriesAfterDrops: left(withDrops()) }),

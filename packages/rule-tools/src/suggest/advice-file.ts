@@ -117,14 +117,7 @@ export const writtenComment: RegExp = new RegExp(
 
 /** The lines of the comment above a suggested rule. The first states its saving. */
 export function commentOn(suggestion: Omit<Suggestion, "metric" | "names" | "rule">): string[] {
-  const {
-    series,
-    seriesAfter,
-    readBy,
-    intervalReason,
-    caveats = [],
-    changes = [],
-  } = suggestion;
+  const { series, seriesAfter, readBy, intervalReason, caveats = [], changes = [] } = suggestion;
   const isDrop = seriesAfter === 0;
   const more = readBy.length - shownReaders;
   return [

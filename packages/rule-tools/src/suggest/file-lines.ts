@@ -89,7 +89,9 @@ export class FileLines {
     const ending = this.#text.includes("\r\n") ? "\r\n" : "\n";
     let text = "";
     let at = 0;
-    for (const { start, end, lines } of edits.toSorted((a, b) => a.start - b.start || a.end - b.end)) {
+    for (const { start, end, lines } of edits.toSorted(
+      (a, b) => a.start - b.start || a.end - b.end,
+    )) {
       text += this.#whole.slice(at, start).join("");
       if (lines.length > 0 && text !== "" && !text.endsWith("\n")) text += ending;
       text += lines.map((line) => line + ending).join("");

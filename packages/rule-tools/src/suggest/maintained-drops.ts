@@ -3,14 +3,22 @@
  * comment such as `# Saves 19 series: …`. All others are hand-written.
  */
 import { LabelMatcher } from "@quorate/rules";
-import type { Counted } from "../drops/drops.ts";
+import type { Counted, Drops } from "../drops/drops.ts";
 import { type PastedDrops, readPastedDrops } from "../drops/read-spellings.ts";
 import { formatDrops, seriesOf } from "../drops/relabel-file.ts";
 import type { Spelling } from "../drops/spellings.ts";
 import { namesOf } from "../expressions/uses.ts";
 import { mentions, wordsOf } from "../expressions/words.ts";
 import { nameLabel } from "../labels.ts";
-import { commentOf, type Edit, FileLines, indented, indentOf, type Item, savingComment } from "./file-lines.ts";
+import {
+  commentOf,
+  type Edit,
+  FileLines,
+  indented,
+  indentOf,
+  type Item,
+  savingComment,
+} from "./file-lines.ts";
 import type { Readers } from "./readers.ts";
 import type { Change } from "./revisions.ts";
 
@@ -23,12 +31,10 @@ export interface Maintained {
 }
 
 /** What the next version of pasted drops depends on. */
-export interface DropFacts {
+export interface DropFacts extends Pick<Drops, "metrics" | "keptFor"> {
   readonly readers: Readers;
   /** The number of series of each metric that was read. */
   readonly counts: ReadonlyMap<string, number>;
-  /** The metrics among those that no reader can need. */
-  readonly unread: readonly Counted[];
   /** The fewest series that further drops must save together. */
   readonly leastSaving: number;
 }
@@ -54,7 +60,9 @@ export function maintainDrops(text: string, pasted: PastedDrops, facts: DropFact
     if (names === undefined || !file.commentsOf(item).some((each) => savingComment.test(each))) {
       const known = names ?? knownNames(facts).filter((name) => matcher.matches(name));
       for (const [place, read] of byNeed(known, (name) => readerOf(name, facts.readers)))
-        findings.push(`The hand-written drop in line ${item.body + 1} breaks a reader: ${place} reads ${listed(read)}.`);
+        findings.push(
+          `The hand-written drop in line ${item.body + 1} breaks a reader: ${place} reads ${listed(read)}.`,
+        );
       continue;
     }
     const left = names.filter((name) => needOf(name) === undefined);
@@ -71,12 +79,17 @@ export function maintainDrops(text: string, pasted: PastedDrops, facts: DropFact
     if (left.length === 0) removed += 1;
     edits.push({ ...item, lines: entryLines(file, item, left, spelling, facts) });
   }
-  const further = facts.unread.filter(({ name }) => !matchers.some((each) => each.matches(name)));
+  const further = facts.metrics.filter(({ name }) => !matchers.some((each) => each.matches(name)));
   const saved = seriesOf(further);
   if (saved >= Math.max(1, facts.leastSaving)) {
     const largest = further.toSorted((one, other) => other.series - one.series);
     const name = listed(largest.map((each) => each.name));
-    changes.push({ action: "add", name, reason: "nothing known reads these series", savedSeries: saved });
+    changes.push({
+      action: "add",
+      name,
+      reason: "nothing known reads these series",
+      savedSeries: saved,
+    });
     edits.push(...additions(file, items.at(-1), further, spelling));
   } else if (removed > 0 && removed === items.length) edits.push(...emptied(file, spelling));
   const outdated = file.lines.flatMap((line, start) =>
@@ -92,15 +105,22 @@ export function maintainDrops(text: string, pasted: PastedDrops, facts: DropFact
  * Returns a function that says who needs a metric. One that the series lack may have been dropped
  * before they were read, and is needed only by a reader that names it.
  */
-function needsIn({ readers, counts, unread }: DropFacts): (name: string) => string | undefined {
-  const free = new Set(unread.map(({ name }) => name));
-  return (name) => {
-    if (free.has(name)) return undefined;
-    const [waived] = counts.has(name)
-      ? readers.waivedOf(name).filter(({ waiver }) => waiver === "nameless")
-      : [];
-    return readerOf(name, readers) ?? waived?.place;
-  };
+function needsIn({
+  readers,
+  counts,
+  metrics,
+  keptFor,
+}: DropFacts): (name: string) => string | undefined {
+  const free = new Set(metrics.map(({ name }) => name));
+  // A store can keep a native histogram under other names.
+  const renamedReaderOf = (name: string): string | undefined =>
+    counts.has(name) ? undefined : readerOf(`${name}_bucket`, readers);
+  const keeperOf = (name: string): string | undefined =>
+    keptFor.find((each) => !each.isByName && each.metrics.includes(name))?.place;
+  return (name) =>
+    free.has(name)
+      ? undefined
+      : (readerOf(name, readers) ?? renamedReaderOf(name) ?? keeperOf(name));
 }
 
 /** The place of a reader that names a metric, and is not set aside. */
@@ -152,8 +172,15 @@ function entryLines(
     const indent = indentOf(body[0] ?? "");
     return [...above.filter((line) => !isSaving(line)), ...notes.map((note) => indent + note)];
   }
-  const printed = formatDrops(names.map((name) => ({ name, series: 1 })), spelling, []);
-  const pattern = readPastedDrops(printed)?.entries.map((each) => each.pattern).join("|") ?? "";
+  const printed = formatDrops(
+    names.map((name) => ({ name, series: 1 })),
+    spelling,
+    [],
+  );
+  const pattern =
+    readPastedDrops(printed)
+      ?.entries.map((each) => each.pattern)
+      .join("|") ?? "";
   const quoted = spelling === "alloy" ? JSON.stringify(pattern) : `'${pattern}'`;
   const counted = countedIn(names, facts);
   const saving = (old: string): string =>
@@ -162,7 +189,10 @@ function entryLines(
     ...above.map((line) =>
       isSaving(line) ? line.replace(/Saves.*/, (old) => `${saving(old)}: ${listed(names)}.`) : line,
     ),
-    ...body.join("\n").replace(regexField, (_, key: string) => key + quoted).split("\n"),
+    ...body
+      .join("\n")
+      .replace(regexField, (_, key: string) => key + quoted)
+      .split("\n"),
   ];
 }
 
@@ -186,7 +216,9 @@ function additions(
   if (list === undefined) return [{ start: file.lines.length, end: file.lines.length, lines }];
   const key = list.replace(/ ?\[\s*\]/, "");
   const indent = indentOf(list) + (spelling === "vmagent" ? "" : "  ");
-  return [{ start, end: start + 1, lines: [...(key === "" ? [] : [key]), ...indented(lines, indent)] }];
+  return [
+    { start, end: start + 1, lines: [...(key === "" ? [] : [key]), ...indented(lines, indent)] },
+  ];
 }
 
 /** Keeps a list that has lost all its entries a list. */

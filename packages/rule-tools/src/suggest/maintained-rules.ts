@@ -37,6 +37,10 @@ interface ListEnd extends Edit {
   readonly indent: string;
 }
 
+/** Matches the figures at the start of a file's first version. */
+const summaryLine =
+  /^# (?:\d+ rules? would save \d|Little is to be had by|Dropping what nothing known reads)/;
+
 /** Finds `suggest`'s own rules in a valid rule file, and writes changes of them. */
 export class MaintainedRules {
   readonly own: CommentedRule[] = [];
@@ -111,7 +115,9 @@ export class MaintainedRules {
       this.#end = { start: item.end, end: item.end, lines: [], indent };
       const comments = this.#file.commentsOf(item);
       // A rule that has an anchor or an alias was worked on by hand.
-      const isShared = tokensOf(lines.slice(item.body, item.end)).some((each) => /^[&*]/.test(each));
+      const isShared = tokensOf(lines.slice(item.body, item.end)).some((each) =>
+        /^[&*]/.test(each),
+      );
       if (isShared || !comments.some((each) => savingComment.test(each))) continue;
       this.own.push({ rule, comment: comments.filter((each) => writtenComment.test(each)) });
       this.#items.set(rule.name, item);
@@ -131,7 +137,9 @@ export class MaintainedRules {
       .filter((_, index) => !writtenComment.test(comments[index] ?? ""));
     const notes = tokensOf(body).filter((each) => each.startsWith("#"));
     const lostFrom = (kept: readonly string[]): readonly string[] =>
-      notes.filter((note) => !kept.some((line) => line.includes(note))).map((note) => indent + note);
+      notes
+        .filter((note) => !kept.some((line) => line.includes(note)))
+        .map((note) => indent + note);
     if (first === undefined) {
       const left = [...above, ...lostFrom([])];
       const hasGap = left.length === 0 && lines[item.end] === "";
@@ -154,7 +162,7 @@ export class MaintainedRules {
     const names = new Set(all.flatMap(({ after }) => after.map(({ rule }) => rule.name)));
     return this.#file.lines.flatMap((line, start) => {
       const [, leftAlone = ""] = /^# {3}(\S+), \d+ series: /.exec(line) ?? [];
-      const isOutdated = /^# \d+ rules? would save \d+ of \d+ /.test(line) || names.has(leftAlone);
+      const isOutdated = summaryLine.test(line) || names.has(leftAlone);
       return isOutdated ? { start, end: start + 1, lines: [] } : [];
     });
   }

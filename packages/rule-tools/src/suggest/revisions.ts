@@ -148,7 +148,10 @@ function betterFor(
   return {
     action: isLoosened ? "loosen" : "tighten",
     name: before.map(({ name }) => name).join(", "),
-    reason: [...reasons, ...(isLoosened && further.length === 0 ? [] : [reasonFor(fresh, before)])].join("; "),
+    reason: [
+      ...reasons,
+      ...(isLoosened && further.length === 0 ? [] : [reasonFor(fresh, before)]),
+    ].join("; "),
     savedSeries: isKnown ? saved - sum(own, (each) => each.yield.saved) : undefined,
     before,
     after,
@@ -156,7 +159,10 @@ function betterFor(
 }
 
 /** The labels that the suggestions remove, and the rules before them do not. */
-function furtherLabels(fresh: readonly Suggestion[], before: readonly AggregationDefinition[]): readonly string[] {
+function furtherLabels(
+  fresh: readonly Suggestion[],
+  before: readonly AggregationDefinition[],
+): readonly string[] {
   const removed = new Set(fresh.flatMap(({ rule }) => rule.aggregate.labels));
   return [...removed].filter((label) =>
     before.every(({ aggregate }) => !aggregate.labels.includes(label)),
@@ -202,7 +208,10 @@ function withUnseenLabels(
   return { rule: without(rule, labels), comment };
 }
 
-function addedTags(rule: AggregationDefinition, seen: ReadonlySet<string>): OwnRule["rule"]["tags"] {
+function addedTags(
+  rule: AggregationDefinition,
+  seen: ReadonlySet<string>,
+): OwnRule["rule"]["tags"] {
   return rule.tags.filter(({ name }) => !seen.has(name));
 }
 
