@@ -101,7 +101,8 @@ test("the receiver's rules keep their metrics, and then those of the scraper kee
 
 test("the output begins with a receiver whose rules were not read, without its credentials", async () => {
   writeTo("http://me:s3cret@127.0.0.1:1/push?key=s3cret");
-  const warning = /^# WARNING: The rules of the receiver http:\/\/127.0.0.1:1\/push were not read/;
+  const warning =
+    /^ *# WARNING: The rules of the receiver http:\/\/127.0.0.1:1\/push were not read/;
   const { kept, text } = await relabel([]);
   assert.deepEqual(kept, ["local_only"]);
   assert.match(text, warning);
@@ -129,7 +130,10 @@ for (const [title, urls, flags, count] of sights)
 
 test("a receiver without a list of rules is unseen, and a wrong address fails", async () => {
   responses.delete("/paid/api/v1/rules");
-  assert.match((await relabel([paid])).text, /^# WARNING: .*paid were not read: it lists no rules/);
+  assert.match(
+    (await relabel([paid])).text,
+    /^ *# WARNING: .*paid were not read: it lists no rules/,
+  );
   await assert.rejects(relabel([`--receiver=${base}/wrong`]), /expected the API of Prometheus/);
 });
 
@@ -140,6 +144,10 @@ test("the receiver has credentials of its own", async () => {
   assert.deepEqual((await relabel([locked, ...signIn])).kept, ["disk_used"]);
   await assert.rejects(relabel([locked]), /expected credentials.*--receiver-token-file/);
   await assert.rejects(relabel(signIn), /need --receiver URL/);
+});
+
+test("the receiver's rules do not make up for given readers without PromQL", async () => {
+  await assert.rejects(relabel([paid], ""), /The given readers have no/);
 });
 
 test("a native histogram stays for the readers of the names that a store gives it", async () => {
@@ -163,7 +171,7 @@ test("the rules of Grafana's data sources count, and one that fails is named fir
   const grafana = `--grafana=${base}/g`;
   const { kept, text } = await relabel([grafana]);
   assert.deepEqual(kept, ["disk_used", "local_only"]);
-  assert.match(text, /^# WARNING: .*data source "dead" fails/);
+  assert.match(text, /^ *# WARNING: .*data source "dead" fails/);
   const aside = `--set-aside=${base}/g/connections/datasources/edit/dead`;
   assert.deepEqual((await relabel([grafana, aside])).kept, ["disk_used"]);
 });

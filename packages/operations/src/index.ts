@@ -3,6 +3,7 @@ export { checkReaders, checkRules } from "./advice/conflicts.ts";
 export { dryRun, type DryRunRequest, type DryRunResult, type Unchecked } from "./advice/dry-run.ts";
 export type { RuleVerdict } from "./advice/explain-aggregations.ts";
 export { type ExplainedOutput, explainSeries, type SeriesExplanation } from "./advice/explain.ts";
+export { dataSourcePages } from "./advice/grafana-sources.ts";
 export { readGrafana } from "./advice/grafana.ts";
 export { loadedQueryOffset } from "./advice/loaded-rules.ts";
 export { planMend } from "./advice/mend.ts";

@@ -2,6 +2,7 @@
 import { ServerError } from "@quorate/client";
 import {
   counted,
+  dataSourcePages,
   findInstances,
   forgetReaders,
   formatInstant,
@@ -230,7 +231,9 @@ export async function readersOf(
   if (url !== undefined) checkSourceUrl("prometheus", url, 9090);
   if (grafana !== undefined) {
     const fetched = await readGrafana(grafana, mayLack(stored), url);
-    const warnings = fetched.expressions.length > 0 ? [] : ["The token sees no PromQL in Grafana."];
+    const warnings = fetched.expressions.some(isGiven)
+      ? []
+      : ["The token sees no PromQL in Grafana."];
     parts.push({ ...fetched, warnings });
   }
   const receivers = await receiversOf(context, flags);
@@ -239,6 +242,9 @@ export async function readersOf(
     const warnings = ["No dashboards were given: these rules may break any of them."];
     parts.push({ expressions: [], problems: [], warnings });
   }
+  const isEmpty =
+    stored.sources.length === 0 && !parts.some((each) => each.expressions.some(isGiven));
+  const hasFlags = flags.expressions.length > 0 || grafana !== undefined;
   for (const receiver of receivers) parts.push(await readReceiver(receiver));
   const live = url === undefined ? undefined : { url, tenant, signal: context.signal };
   const given = new Set(originsFrom(flags, grafana, live, receivers).map(originName));
@@ -247,6 +253,9 @@ export async function readersOf(
   const known = [...parts, ...sources].flatMap(({ expressions }) => expressions);
   for (const receiver of flags.raw === undefined ? receivers : [])
     parts.push(await readQueryCounts(receiver, known, context.now()));
+  // What the receivers add must not hide that a folder or a token has shown nothing.
+  if (hasFlags && isEmpty && parts.some(({ expressions }) => expressions.length > 0))
+    parts.push({ expressions: [], problems: ["The given readers have no PromQL"], warnings: [] });
   // The name of a stored source may end with its tenant.
   const rulers = sources
     .filter(({ kind }) => kind === "rules")
@@ -261,6 +270,11 @@ export async function readersOf(
       `Stored readers: ${counted(expressions.length, "expression")} of ${name}, read ${ageText(context, readMillis)}.`,
   );
   return { found, ages: [...ages, ...parts.flatMap(({ notes = [] }) => notes)] };
+}
+
+/** Whether an expression is of a file or of Grafana itself, and not of one of its data sources. */
+function isGiven({ file }: { readonly file: string }): boolean {
+  return !file.includes(dataSourcePages);
 }
 
 /** The URLs of the aggregator that the flags name, or of those that the store knows. */

@@ -8,6 +8,9 @@ import { publicUrl, type RemoteSource, requestTo } from "../series/remote-source
 import { expressionsOf, withoutAlerts } from "./loaded-rules.ts";
 import type { Receiver } from "./receivers.ts";
 
+/** The path below Grafana's address at which each data source has its page. */
+export const dataSourcePages = "/connections/datasources/edit/";
+
 const timeoutMillis = 60_000;
 const requestsAtOnce = 4;
 /** The statuses of a data source, or of a Grafana, that has no API for rules. */
@@ -52,7 +55,7 @@ async function rulesOf(
   { uid, name, type, url }: ReturnType<typeof toFields>,
 ): Promise<SourceRules> {
   const id = encodeURIComponent(String(uid));
-  const page = `${publicUrl(grafana.url)}/connections/datasources/edit/${id}`;
+  const page = `${publicUrl(grafana.url)}${dataSourcePages}${id}`;
   // Grafana's own route for rules knows only the types of Prometheus.
   const route = String(type).includes("prometheus") ? "prometheus" : "datasources/proxy/uid";
   const path = `api/${route}/${id}/api/v1/rules`;
