@@ -106,17 +106,19 @@ jobs:
           curl --fail --silent --show-error --location --output "$RUNNER_TEMP/public.tar.gz" "$ARCHIVE_URL"
           tar --extract --file "$RUNNER_TEMP/public.tar.gz" --directory "$RUNNER_TEMP/public"
           echo "PUBLIC_METRICS=$RUNNER_TEMP/public" >> "$GITHUB_ENV"
-      - name: Fetch the dashboards and rules of monitoring-mixins
+      - name: Fetch the dashboards and rules of monitoring-mixins and awesome-prometheus-alerts
         if: matrix.command == 'npm test -- nightly'
         run: |
           git clone --depth 1 https://github.com/monitoring-mixins/website "$RUNNER_TEMP/mixins"
           echo "PUBLIC_MIXINS=$RUNNER_TEMP/mixins/assets" >> "$GITHUB_ENV"
+          git clone --depth 1 https://github.com/samber/awesome-prometheus-alerts "$RUNNER_TEMP/alerts"
+          echo "PUBLIC_ALERTS=$RUNNER_TEMP/alerts/dist/rules" >> "$GITHUB_ENV"
       - name: Install Consul, whose lock command is a witness
         if: contains(matrix.command, 'bad-day')
         run: |
           "$CONDA/bin/conda" create --yes --prefix "$RUNNER_TEMP/consul" --override-channels --channel conda-forge consul=1.7.3
           echo "CONSUL_BINARY=$RUNNER_TEMP/consul/bin/consul" >> "$GITHUB_ENV"
-      - run: sudo --preserve-env=PATH,VMAGENT_BINARY,OTELCOL_BINARY,KUBERNETES_BINARIES,TRAEFIK_BINARY,CONSUL_BINARY,PUBLIC_METRICS,PUBLIC_MIXINS ${{ matrix.command }}
+      - run: sudo --preserve-env=PATH,VMAGENT_BINARY,OTELCOL_BINARY,KUBERNETES_BINARIES,TRAEFIK_BINARY,CONSUL_BINARY,PUBLIC_METRICS,PUBLIC_MIXINS,PUBLIC_ALERTS ${{ matrix.command }}
       - name: Keep the timeline and the logs of a bad day
         if: failure() && (contains(matrix.command, 'bad-day') || contains(matrix.command, 'ordinary-days'))
         uses: actions/upload-artifact@v7
