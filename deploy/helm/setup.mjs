@@ -39,6 +39,9 @@ for (const secret of new Set(places.map(([name]) => name))) {
   await apply("Secret", secret, { data: Object.fromEntries(entries) });
 }
 
+// An aggregator that runs alone has no members.
+if (release === "") process.exit();
+
 // A member that is ready shows that the cluster exists; a failed installation shows nothing.
 while (!(await call("apis/apps/v1", `statefulsets/${release}`))?.status.readyReplicas) {
   if (Date.now() > endMillis) throw new Error(`No member of ${release} is ready; see their logs`);

@@ -22,6 +22,14 @@ image:
 # scrapes. Without it, no aggregators run.
 receiver: ""
 
+# With one of these, the release is one aggregator with one file of rules: no members, agents or routers.
+# It takes the values of "aggregator", apart from replicas. A changed file needs no restart.
+alone:
+  # The text of the file: --set-file alone.rules=rules.yaml
+  rules: ""
+  # Or the name of a ConfigMap of yours, with the key rules.yaml.
+  rulesConfigMap: ""
+
 # Applications that use the store directly, with the key prefixes that each may read and write. Rights end with their line:
 #   shop: { read: [config/], write: [shop/] }
 clients: {}

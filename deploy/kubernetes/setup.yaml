@@ -1,4 +1,4 @@
-# The output of deploy/helm (594738fc543f); test/README.md says how to renew it.
+# The output of deploy/helm (1d6781a7a424); test/README.md says how to renew it.
 ---
 # Source: quorate/templates/setup.yaml
 apiVersion: v1
@@ -54,6 +54,9 @@ data:
       await apply("Secret", secret, { data: Object.fromEntries(entries) });
     }
 
+    // An aggregator that runs alone has no members.
+    if (release === "") process.exit();
+
     // A member that is ready shows that the cluster exists; a failed installation shows nothing.
     while (!(await call("apis/apps/v1", `statefulsets/${release}`))?.status.readyReplicas) {
       if (Date.now() > endMillis) throw new Error(`No member of ${release} is ready; see their logs`);
@@ -84,7 +87,7 @@ subjects:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: quorate-setup-e78c337e
+  name: quorate-setup-8bff3ca8
 spec:
   # Each attempt waits two minutes for the members.
   backoffLimit: 30

@@ -18,6 +18,7 @@ import { freePorts } from "../support/free-port.ts";
 import * as manifests from "../support/manifests.ts";
 import * as checks from "../support/pod-checks.ts";
 import { Pods } from "../support/pods.ts";
+import { checkAggregatorAlone } from "./kubernetes-alone.ts";
 
 const skip =
   binaries === "" && "KUBERNETES_BINARIES names no folder with kube-apiserver, kubectl and helm";
@@ -78,6 +79,7 @@ describe("the chart", { skip }, () => {
       "receiver=none,router.replicas=2",
       "security.enabled=false",
       everything,
+      "receiver=none,alone.rulesConfigMap=mine",
     ]) {
       const { code, stdout, stderr } = await run(
         "helm",
@@ -110,6 +112,20 @@ describe("the chart", { skip }, () => {
     const { periodSeconds = 10, failureThreshold = 3 } =
       routers?.spec?.template?.spec.containers[0]?.readinessProbe ?? {};
     assert.ok(1_000 * periodSeconds * failureThreshold < goneEntranceMillis);
+  });
+
+  test("renders no more than one aggregator needs, whoever makes its secrets", async () => {
+    const alone = "--set=receiver=none,alone.rulesConfigMap=mine,security.createSecrets=true";
+    const open = await render(alone, "--set=security.enabled=false,monitoring.podMonitor=true");
+    const kinds = open.match(/(?<=^kind: ).*/gm)?.sort();
+    assert.deepEqual(kinds, ["PodDisruptionBudget", "PodMonitor", "Service", "StatefulSet"]);
+    assert.match(open, /configMap: \{ name: "mine"/);
+    const managed = await render(alone, "--set=security.certManager=true");
+    assert.deepEqual(
+      resourcesIn(managed, "Certificate").map(({ metadata }) => metadata.name),
+      ["quorate-ca", "quorate-aggregator", "quorate-prometheus"],
+    );
+    assert.match(managed, /setup.mjs","quorate","","quorate-passwords\/sender-token"\]/);
   });
 
   test("turns settings into flags", async () => {
@@ -238,6 +254,10 @@ describe("the chart", { skip }, () => {
       ["recevier=none", /recevier: the chart has no such value/],
       ["security.rootPassword=a,security.existingSecret=b", /remove one of them/],
       ["receiver=storage:9090", /receiver/],
+      ["alone.rulesConfigMap=mine", /needs a place for its results/],
+      ["receiver=none,alone.rules=rules.yaml", /expected the text of a rule file/],
+      ["receiver=none,alone.rules=a,alone.rulesConfigMap=b", /takes the place of alone.rules/],
+      ["receiver=none,alone.rulesConfigMap=mine,router.replicas=2", /this needs members/],
       ["router.replicas=2", /set receiver, too/],
       ["agent.settings.prefix=/a/", /made for the default prefix/],
       ["member.settings.config-file=/a", /would ignore all/],
@@ -318,6 +338,7 @@ describe("an API server", { skip }, () => {
   });
 
   test("accepts the plain manifests, strictly and at the restricted level", checkPlainManifests);
+  test("runs one aggregator alone, whose totals outlast a change of its rules", checkAlone);
   test(
     "accepts the chart, keeps its secrets over upgrades and a new installation, and makes no certificate that ends",
     checkSecrets,
@@ -334,6 +355,7 @@ describe("an API server", { skip }, () => {
     for (const [change, complaint] of [
       ["member.replicas=1", /1 of 3 members are no majority/],
       ["security.enabled=false", /could no longer reach each other/],
+      ["receiver=none,alone.rulesConfigMap=mine", /would remove the release's members/],
       ["security.rootPassword=other", /root has another password/],
     ] as const) {
       const words = ["upgrade", "quorate", chart, `--set=${change}`];
@@ -459,6 +481,20 @@ async function checkPlainManifests(): Promise<void> {
   // The namespace stays, with its level of pod security.
   const files = manifests.renderedFiles.map((name) => `--filename=${manifestsDirectory}/${name}`);
   assert.equal((await run("kubectl", "delete", ...files)).code, 0);
+}
+
+async function checkAlone(): Promise<void> {
+  const file = join(store.directory, "rules.yaml");
+  const release = async (rules: string): Promise<readonly manifests.Resource[]> => {
+    writeFileSync(file, rules);
+    const given = [`--set=receiver=${exampleReceiver}`, `--set-file=alone.rules=${file}`];
+    await output("helm", "upgrade", "quorate", chart, "--install", "--create-namespace", ...given);
+    return await stored(workloads);
+  };
+  await checkAggregatorAlone(release);
+  assert.equal(await field("statefulset/quorate-aggregator", ".metadata.generation"), "1");
+  await output("helm", "uninstall", "quorate");
+  await output("kubectl", "delete", "secrets", "quorate-ca", "quorate-passwords");
 }
 
 async function checkPods(): Promise<void> {

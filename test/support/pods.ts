@@ -136,7 +136,7 @@ export class Pods implements AsyncDisposable {
       const expanded = text
         .replaceAll(/\$\((\w+)\)/g, (all, key: string) => variables[key] ?? assert.fail(all))
         .replace("0.0.0.0", address);
-      return this.#withPorts(expanded).replace(/(?<=^|=)\/.*/, (path) => {
+      return this.#withPorts(expanded).replace(/(?<=^|=|^unix:)\/.*/, (path) => {
         // The root file system is read-only, so a path is on a volume or leads to one.
         if (mounts.some(({ mountPath }) => mountPath.startsWith(`${path}/`))) return root + path;
         const mount = mounts.find(({ mountPath }) => path.startsWith(mountPath));
@@ -192,7 +192,7 @@ export class Pods implements AsyncDisposable {
     const address = this.#hosts[hostname] ?? assert.fail(`${hostname} does not resolve`);
     const tls = url.startsWith("https:") && {
       servername: hostname,
-      ca: this.secret("quorate-root", "ca.crt"),
+      ca: this.secret("quorate-prometheus", "ca.crt"),
     };
     return await send(this.#withPorts(url).replace(hostname, address), { ...request, ...tls });
   }

@@ -18,6 +18,16 @@ Their Service shows that, also while the stateful set is deleted in order to be 
 {{- .quorateName }}
 {{- end }}
 
+{{/* Not empty if the release is one aggregator with one file of rules. */}}
+{{- define "quorate.isAlone" -}}
+{{ if or (.Values.alone).rules (.Values.alone).rulesConfigMap }}true{{ end }}
+{{- end }}
+
+{{/* Not empty if agents run. */}}
+{{- define "quorate.hasAgents" -}}
+{{ if and .Values.agent.enabled (not (include "quorate.isAlone" .)) }}true{{ end }}
+{{- end }}
+
 {{/* Not empty if a Service leads to the peer port of members. */}}
 {{- define "quorate.hasPeerPort" -}}
 {{- range dig "spec" "ports" list . }}
@@ -54,8 +64,8 @@ Their Service shows that, also while the stateful set is deleted in order to be 
 
 {{/* The keys of the secret NAME-passwords, separated by spaces. */}}
 {{- define "quorate.passwordKeys" -}}
-{{- if not .Values.security.enabled }}join-token
-{{- else if .Values.security.existingSecret }}sender-token
+{{- if not .Values.security.enabled }}{{ if not (include "quorate.isAlone" .) }}join-token{{ end }}
+{{- else if or .Values.security.existingSecret (include "quorate.isAlone" .) }}sender-token
 {{- else }}root-password sender-token
 {{- end }}
 {{- end }}
@@ -63,12 +73,12 @@ Their Service shows that, also while the stateful set is deleted in order to be 
 {{/* Not empty if the setup job makes those passwords, because Helm makes no certificates and may not see its secrets. */}}
 {{- define "quorate.jobMakesPasswords" -}}
 {{- $isRenderedOpen := and (not .Values.security.enabled) (not (include "quorate.seesCluster" .)) }}
-{{- if and .Values.security.createSecrets (or .Values.security.certManager $isRenderedOpen) }}true{{ end }}
+{{- if and (include "quorate.passwordKeys" .) .Values.security.createSecrets (or .Values.security.certManager $isRenderedOpen) }}true{{ end }}
 {{- end }}
 
 {{/* The names that get a token, as a list in JSON. With --reuse-values, Helm has only the defaults of the former chart. */}}
 {{- define "quorate.tokens" -}}
-{{- if and .Values.security.enabled .Values.agent.enabled }}
+{{- if and .Values.security.enabled (include "quorate.hasAgents" .) }}
 {{- dig "tokens" (list "prometheus" "traefik") .Values.agent | toJson }}
 {{- else }}[]{{ end }}
 {{- end }}
@@ -96,11 +106,15 @@ Without security, the URL has the short name that clusters made from the manifes
 
 {{/* The settings, in YAML, with which agents, aggregators and routers reach the store and serve HTTPS. */}}
 {{- define "quorate.connection" -}}
+{{- if not (include "quorate.isAlone" .) -}}
 endpoints: {{ include "quorate.endpoints" . }}
 {{- if .Values.security.enabled }}
 cacert: /etc/quorate/tls/ca.crt
 cert: /etc/quorate/tls/tls.crt
 key: /etc/quorate/tls/tls.key
+{{- end }}
+{{- end }}
+{{- if .Values.security.enabled }}
 tls-cert-file: /etc/quorate/tls/tls.crt
 tls-key-file: /etc/quorate/tls/tls.key
 {{- end }}
@@ -122,7 +136,10 @@ tls-key-file: /etc/quorate/tls/tls.key
   "root" (list "root")
   "prometheus" (list "prometheus@monitoring")
 }}
-{{- if .Values.agent.enabled }}
+{{- if include "quorate.isAlone" . }}
+{{- $subjects = pick $subjects "prometheus" }}
+{{- end }}
+{{- if include "quorate.hasAgents" . }}
 {{- $_ := set $subjects "agent" (list "agent@kubernetes" (printf "%s-agent" $name)) }}
 {{- end }}
 {{- if .Values.receiver }}

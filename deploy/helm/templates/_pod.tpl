@@ -98,6 +98,9 @@ spec:
         {{- if has "admin" .folders }}
         - { name: QUORATECTL_PROFILE, value: /etc/quorate/admin/profile.yaml }
         {{- end }}
+        {{- if has "rules" .folders }}
+        - { name: QUORATECTL_ENDPOINTS, value: "unix:/var/lib/quorate/alone/store.sock" }
+        {{- end }}
         {{- with .values.env }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
@@ -197,6 +200,8 @@ spec:
 - secret: { name: {{ $name }}-peer }
 {{- else if eq $folder "senders" }}
 - secret: { name: {{ $name }}-passwords, items: [{ key: sender-token, path: tokens }] }
+{{- else if eq $folder "rules" }}
+- configMap: { name: {{ $.Values.alone.rulesConfigMap | default (printf "%s-rules" $name) | quote }}, items: [{ key: rules.yaml, path: rules.yaml }] }
 {{- else if eq $folder "join" }}
 - secret: { name: {{ $name }}-passwords, items: [{ key: join-token, path: token }] }
 {{- else if eq $folder "signing" }}

@@ -10,7 +10,7 @@ acl-default-policy: deny
 {{- end }}
 {{- end -}}
 
-{{- if .Values.agent.enabled -}}
+{{- if include "quorate.hasAgents" . -}}
 {{- $name := printf "%s-agent" (include "quorate.fullname" .) -}}
 apiVersion: v1
 kind: Service

@@ -6,7 +6,9 @@ metadata:
   name: {{ $name }}-self-signed
 spec:
   selfSigned: {}
-{{- range list (printf "%s-ca" $name) (printf "%s-peer-ca" $name) }}
+{{- $authorities := list (printf "%s-ca" $name) }}
+{{- if not (include "quorate.isAlone" .) }}{{ $authorities = append $authorities (printf "%s-peer-ca" $name) }}{{ end }}
+{{- range $authorities }}
 ---
 apiVersion: cert-manager.io/v1
 kind: Certificate

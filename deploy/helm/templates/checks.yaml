@@ -7,7 +7,7 @@
 {{- fail (printf "YAML does not read the release's name %q as text: expected another name" $store) }}
 {{- end }}
 {{- /* Only a parent chart has a reason for values that this one does not read, unless they look like typos. */}}
-{{- $known := list "enabled" "nameOverride" "fullnameOverride" "global" "image" "receiver" "clients" "security" "networkPolicy" "monitoring" "admissionPolicy" "userId" "clusterDomain" "listenAddress" "storageClass" "member" "agent" "aggregator" "router" "admin" }}
+{{- $known := list "enabled" "nameOverride" "fullnameOverride" "global" "image" "receiver" "alone" "clients" "security" "networkPolicy" "monitoring" "admissionPolicy" "userId" "clusterDomain" "listenAddress" "storageClass" "member" "agent" "aggregator" "router" "admin" }}
 {{- range $key := keys .Values | sortAlpha }}
 {{- range $known }}
 {{- if and (ne $key .) (eq (trimSuffix "s" (lower $key)) (trimSuffix "s" (lower .))) }}
@@ -70,6 +70,25 @@
 {{- fail (printf "member.settings.%s: member.backupSidecar needs the chart's own setting; remove one of them" $flag) }}
 {{- end }}
 {{- end }}
+{{- if include "quorate.isAlone" . }}
+{{- if and .Values.alone.rules .Values.alone.rulesConfigMap }}
+{{- fail "alone.rulesConfigMap: it takes the place of alone.rules; remove one of them" }}
+{{- end }}
+{{- with (fromYaml (.Values.alone.rules | default "")).Error }}
+{{- fail (printf "alone.rules: expected the text of a rule file, as by --set-file alone.rules=rules.yaml (%s)" .) }}
+{{- end }}
+{{- if not .Values.receiver }}
+{{- fail "receiver: the aggregator needs a place for its results; expected the remote-write URL of your store" }}
+{{- end }}
+{{- range $key, $value := dict "router.replicas" .Values.router.replicas "clients" .Values.clients "security.clientAuth" (include "quorate.takesPasswords" .) "security.rootPassword" .Values.security.rootPassword "security.existingSecret" .Values.security.existingSecret }}
+{{- if $value }}
+{{- fail (printf "%s: this needs members, and with the value alone only one aggregator runs; remove one of them" $key) }}
+{{- end }}
+{{- end }}
+{{- if include "quorate.hasMembers" (lookup "apps/v1" "StatefulSet" .Release.Namespace $store) }}
+{{- fail "alone: this would remove the release's members and agents. Store the rules with quoratectl rules apply, or install another release" }}
+{{- end }}
+{{- end }}
 {{- if and .Values.router.replicas (not .Values.receiver) }}
 {{- fail "router.replicas: routers only forward to aggregators; set receiver, too" }}
 {{- end }}
@@ -89,12 +108,12 @@
 {{- end }}
 {{- end }}
 {{- if not .Values.security.createSecrets }}
-{{- $annotations := lookup "v1" "Secret" .Release.Namespace (printf "%s-member" $store) | dig "metadata" "annotations" dict }}
+{{- $annotations := lookup "v1" "Secret" .Release.Namespace (printf "%s-%s" $store (ternary "aggregator" "member" (eq (include "quorate.isAlone" .) "true"))) | dig "metadata" "annotations" dict }}
 {{- if and (eq (dig "meta.helm.sh/release-name" "" $annotations) .Release.Name) (not (hasKey $annotations "helm.sh/resource-policy")) }}
 {{- fail (printf "security.createSecrets: Helm would delete the certificates that it has made. To keep them, first run: kubectl -n %s annotate secret %s-{%s} helm.sh/resource-policy=keep" .Release.Namespace $store (include "quorate.certificates" . | fromYaml | keys | sortAlpha | join ",")) }}
 {{- end }}
 {{- end }}
-{{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace $store }}
+{{- $running := ternary dict (lookup "apps/v1" "StatefulSet" .Release.Namespace $store) (eq (include "quorate.isAlone" .) "true") }}
 {{- if and $running (not (include "quorate.hasMembers" $running)) }}
 {{- fail (printf "The stateful set %s belongs to another chart. To replace that etcd, first save a snapshot of it: see \"Replacing Bitnami's etcd\" in deploy/manual/kubernetes.md. Only if that chart stays installed, set fullnameOverride to run beside it" $store) }}
 {{- end }}

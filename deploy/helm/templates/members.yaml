@@ -41,6 +41,7 @@ join-token-file: /etc/quorate/join/token
 {{- end }}
 {{- end -}}
 
+{{- if not (include "quorate.isAlone" .) -}}
 {{- $store := include "quorate.fullname" . -}}
 {{- $ports := list
   (dict "name" "client" "containerPort" 2379)
@@ -77,3 +78,4 @@ spec:
   "folders" $folders
   "minReadySeconds" 10
 ) }}
+{{- end }}

@@ -2,8 +2,9 @@
 {{- $monitoring := .Values.monitoring | default dict -}}
 {{- if $monitoring.podMonitor }}
 {{- /* The end of each workload's name, and a host that its certificate is valid for. */}}
-{{- $hosts := dict "" "" }}
-{{- if .Values.agent.enabled }}{{ $_ := set $hosts "-agent" "-agent" }}{{ end }}
+{{- $hosts := dict }}
+{{- if not (include "quorate.isAlone" .) }}{{ $_ := set $hosts "" "" }}{{ end }}
+{{- if include "quorate.hasAgents" . }}{{ $_ := set $hosts "-agent" "-agent" }}{{ end }}
 {{- if .Values.receiver }}{{ $_ := set $hosts "-aggregator" (printf "-aggregator-0.%s-aggregator" $name) }}{{ end }}
 {{- if .Values.router.replicas }}{{ $_ := set $hosts "-router" "-router" }}{{ end }}
 {{- range $suffix, $host := $hosts }}

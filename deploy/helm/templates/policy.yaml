@@ -1,6 +1,6 @@
 {{- /* The two checks of checks.yaml that compare with what runs. Where Helm cannot make them, the API server does. */ -}}
 {{- $store := include "quorate.fullname" . -}}
-{{- $choice := toString .Values.admissionPolicy -}}
+{{- $choice := ternary "false" (toString .Values.admissionPolicy) (eq (include "quorate.isAlone" .) "true") -}}
 {{- if or (eq $choice "always") (and (ne $choice "false") (not (include "quorate.seesCluster" .))) -}}
 {{- $name := printf "%s.%s.quorate" $store .Release.Namespace -}}
 apiVersion: admissionregistration.k8s.io/v1

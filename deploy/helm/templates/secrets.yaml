@@ -21,7 +21,7 @@ data:
   ca.crt: {{ b64enc (index . 3).Cert }}
 {{- end -}}
 
-{{- $makesAll := and .Values.security.createSecrets (not (include "quorate.jobMakesPasswords" .)) -}}
+{{- $makesAll := and (include "quorate.passwordKeys" .) .Values.security.createSecrets (not (include "quorate.jobMakesPasswords" .)) -}}
 {{- if and (not $makesAll) .Values.security.rootPassword -}}
 {{- /* The token for senders comes from the setup job, or from the operator. */ -}}
 apiVersion: v1
@@ -54,7 +54,7 @@ data:
 {{- if .Values.security.enabled }}
 {{- $days := 36500 }}
 {{- $authorities := dict }}
-{{- range list "ca" "peer-ca" }}
+{{- range ternary (list "ca") (list "ca" "peer-ca") (eq (include "quorate.isAlone" .) "true") }}
 {{- $secret := printf "%s-%s" $name . }}
 {{- $authority := "" }}
 {{- with (lookup "v1" "Secret" $namespace $secret).data }}

@@ -15,6 +15,8 @@
 {{- $values = append $values (printf "%s-token-%s/token" $store .) -}}
 {{- $secrets = append $secrets (printf "%s-token-%s" $store .) -}}
 {{- end -}}
+{{- $members := ternary "" $store (eq (include "quorate.isAlone" .) "true") -}}
+{{- if or $members $values -}}
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -25,8 +27,10 @@ kind: Role
 metadata:
   name: {{ $name }}
 rules:
+  {{- if $members }}
   - { apiGroups: [apps], resources: [statefulsets], resourceNames: [{{ $store }}], verbs: [get] }
   - { apiGroups: [""], resources: [configmaps], resourceNames: [{{ $store }}-state], verbs: [create, patch] }
+  {{- end }}
   {{- if $secrets }}
   - { apiGroups: [""], resources: [secrets], resourceNames: {{ toJson $secrets }}, verbs: [get, create, patch] }
   {{- end }}
@@ -50,7 +54,8 @@ data:
   "root" .
   "name" $name
   "role" "setup"
-  "command" (concat (list "node" "/etc/quorate/setup/setup.mjs" .Release.Namespace $store) $values)
+  "command" (concat (list "node" "/etc/quorate/setup/setup.mjs" .Release.Namespace $members) $values)
   "folders" (list "setup")
   "input" (.Files.Get "setup.mjs")
 ) }}
+{{- end }}

@@ -1,5 +1,5 @@
 {{- $store := include "quorate.fullname" . -}}
-{{- if .Values.security.enabled -}}
+{{- if and .Values.security.enabled (not (include "quorate.isAlone" .)) -}}
 {{- $roles := list "member" -}}
 {{- if .Values.agent.enabled }}{{ $roles = append $roles "agent" }}{{ end -}}
 {{- if .Values.receiver }}{{ $roles = append $roles "aggregator" }}{{ end -}}
