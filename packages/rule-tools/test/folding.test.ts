@@ -4,6 +4,8 @@ import {
   type AggregationDefinition,
   parseMetric,
   parseSelector,
+  patternOfRoutes,
+  routeOf,
   validateRules,
 } from "@quorate/rules";
 import type { PlacedExpression } from "../src/expressions/find-expressions.ts";
@@ -63,4 +65,29 @@ test("each route gets a rule, and each series is matched by exactly one", () => 
   for (const path of ["/users/me", "/axb/7"]) assert.deepEqual(routesOf(path), [undefined]);
   assert.deepEqual(routesOf("/users/:id"), ["/users/:id"]);
   assert.deepEqual(validateRules({ aggregationRules: rules }), []);
+});
+
+test("the rule of a route counts the first value of each id, and the rule of the rest does not", () => {
+  const outputs = rulesFor([placed(panel)]).map(({ aggregate }) => aggregate.outputs[0]?.type);
+  assert.deepEqual(outputs, ["total", "total", "total", "sum"]);
+});
+
+test("ULIDs and ids with a prefix are folded, and words are not", () => {
+  const selector = parseSelector(`x{path=~${JSON.stringify(patternOfRoutes(["/a/:id/b"]))}}`);
+  const foldingOf = (segment: string) => [
+    routeOf(`/a/${segment}/b`),
+    selector.matches(parseMetric(`x{path="/a/${segment}/b"}`)),
+  ];
+  for (const segment of [
+    "01ARZ3NDEKTSV4RRFFQ69G5FAV",
+    "user_01h455vb4pex5vsknk084sn02q",
+    "cus_NffrFeUfNV2Hib",
+    "cs_test_a1B2c3D4e5F6g7H8",
+    "ORD-48151",
+    "i-0123456789abcdef0",
+    "job-123e4567-e89b-12d3-a456-426614174000",
+  ])
+    assert.deepEqual(foldingOf(segment), ["/a/:id/b", true], segment);
+  for (const word of ["v2", "sha-256", "report-2026", "payment_authorizations", "get_oauth2token"])
+    assert.deepEqual(foldingOf(word), [undefined, false], word);
 });

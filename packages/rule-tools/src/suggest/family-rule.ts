@@ -403,11 +403,15 @@ export function ruleOf(
   const removedLabels = replacement.removedLabels.filter(
     (label) => label !== doubtfulReplicaLabel && !usualReplicaLabels.includes(label),
   );
+  // The series of an id often appears with its only request. Only `total` counts that first value.
+  const countsFirst =
+    family.fold !== undefined && replacement.type === "counter" && replacement.output === "sum";
   return {
     ...selectionOf(family, options),
     tags: family.fold ? [{ name: family.fold.label, value: family.fold.route }] : [],
     aggregate: {
       ...aggregateOf({ ...replacement, removedLabels }),
+      ...(countsFirst && { outputs: [{ type: "total" }] }),
       ...(isPair && { replicaLabel: doubtfulReplicaLabel }),
     },
     // With its type, the rule does not depend on a sender's metadata.

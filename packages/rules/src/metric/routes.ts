@@ -7,8 +7,14 @@
  */
 
 const placeholder = ":id";
-/** The pattern of a number, a hash or UUID, or the placeholder. */
-const idPattern = `(?:[0-9]+|[0-9a-fA-F-]{16,}|${placeholder})`;
+/** A long number, a hash or UUID, or a ULID. Each may have a prefix, as in `order-48151`. */
+const longId = "(?:[A-Za-z]+[_-])?(?:[0-9]{5,}|[0-9a-fA-F-]{16,}|[0-7][0-9A-Za-z]{25})";
+/**
+ * A prefix and random characters, as in `cus_NffrFeUfNV2Hib`. An early digit or capital tells them
+ * from a long word, as in `payment_authorizations`: the patterns of PromQL cannot look ahead.
+ */
+const randomId = "[a-z_]+_[a-z]{0,3}[0-9A-Z][0-9A-Za-z]{10,}";
+const idPattern = `(?:[0-9]+|${longId}|${randomId}|${placeholder})`;
 const idSegments = new RegExp(`(?<=/)${idPattern}(?=/|$)`, "g");
 
 /** The pattern of all values that are routes. */
