@@ -58,6 +58,7 @@ export {
   type Operands,
   operandsOf,
   selectorsOf,
+  withinShare,
   withMatcher,
   withoutLabels,
 } from "./verify/query-parts.ts";

@@ -64,14 +64,24 @@ export function verificationText(result: Verification, hasRules: boolean): strin
   ].join("\n");
 }
 
-function savingText({ saving: { series, saved }, rules }: Verification, hasRules: boolean): string {
-  const percent = series === 0 ? 0 : Math.round((100 * Math.abs(saved)) / series);
-  const change = `${Math.abs(saved)} ${saved < 0 ? "more" : "fewer"} (${percent} %)`;
+function savingText({ saving, rules }: Verification, hasRules: boolean): string {
+  const { series, saved, samples } = saving;
   const verdicts = (["proved", "harmful", "unproved"] as const).map(
     (verdict) => `${rules.filter((each) => each.verdict === verdict).length} ${verdict}`,
   );
   const subjects = counted(rules.length, hasRules ? "rule" : "changed metric");
-  return `${series} series become ${series - saved}: ${change}.\n${subjects}: ${verdicts.join(", ")}.`;
+  return [
+    changeText(series, "series", series - saved),
+    ...(samples?.before ? [changeText(samples.before, "samples a minute", samples.after)] : []),
+    `${subjects}: ${verdicts.join(", ")}.`,
+  ].join("\n");
+}
+
+function changeText(before: number, unit: string, after: number): string {
+  const distance = Math.abs(before - after);
+  const percent = before === 0 ? 0 : Math.round((100 * distance) / before);
+  const change = `${distance} ${after > before ? "more" : "fewer"} (${percent} %)`;
+  return `${before} ${unit} become ${after}: ${change}.`;
 }
 
 function section(heading: string, items: readonly string[], most = shownQueries): string[] {
@@ -79,7 +89,10 @@ function section(heading: string, items: readonly string[], most = shownQueries)
   return [`${heading}:`, ...firstOf(items, most).map((each) => `  ${each}`), ""];
 }
 
-function ruleText({ name, before, after, reason, readers }: VerifiedRule): string {
+function ruleText(rule: VerifiedRule): string {
+  const { name, samples, reason, readers } = rule;
+  const { before, after } = samples ?? rule;
+  const unit = samples === undefined ? "series" : "samples a minute";
   const saving = after < before ? "" : ", so it saves nothing";
   const decidedBy = (by: Evidence["by"]): number => readers.filter((each) => each.by === by).length;
   const counts = Object.entries({
@@ -95,7 +108,7 @@ function ruleText({ name, before, after, reason, readers }: VerifiedRule): strin
     readers.filter((each) => each.verdict === verdict).flatMap((each) => evidenceText(each) ?? []),
   );
   const lines = [
-    `${name}: ${before} series become ${after}${saving}; ${summary}`,
+    `${name}: ${before} ${unit} become ${after}${saving}; ${summary}`,
     ...(reason === undefined ? [] : [reason]),
     ...firstOf(listed, shownReaders),
   ];
@@ -122,7 +135,7 @@ function adviceFor(rules: readonly VerifiedRule[], hasRules: boolean): readonly 
   return section("To judge those readers", [
     ...(hasRules ? [] : ["give the rules with -f, so that they can be analyzed;"]),
     "give a range in which they have enough data, with --from; or mend their files;",
-    'or, if they do not matter, use "quoratectl rules readers set-aside", and add --stored.',
+    "or, if they do not matter, name them with --set-aside.",
   ]);
 }
 

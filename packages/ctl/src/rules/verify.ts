@@ -11,15 +11,14 @@ import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
 import { readRuleFile } from "./read-rule-file.ts";
 import { type ReaderFlags, readersOf } from "./readers.ts";
-import { checkSourceUrl, readToken, serverAt } from "./source-flags.ts";
+import type { SignInValues } from "./sign-in-flags.ts";
+import { checkSourceUrl, readToken, serverAt, signedInAt } from "./source-flags.ts";
 import { verificationText } from "./verify-text.ts";
 
 /** Flags of `quoratectl rules verify`; times and durations in milliseconds. */
-export interface VerifyFlags extends Omit<ReaderFlags, "prometheus"> {
+export interface VerifyFlags extends Omit<ReaderFlags, "prometheus">, SignInValues<"aggregated"> {
   readonly raw: string | undefined;
   readonly aggregated: string | undefined;
-  readonly "aggregated-tenant": string | undefined;
-  readonly "aggregated-token-file": string | undefined;
   readonly stored: boolean;
   readonly file: string | undefined;
   readonly from: number | undefined;
@@ -60,6 +59,7 @@ export async function verify(context: Context, flags: VerifyFlags): Promise<void
         raw,
         aggregated,
         found,
+        hasGiven: flags.expressions.length > 0 || flags.grafana !== undefined || ages.length > 0,
         allowance,
         files,
         findsStart: flags.from === undefined,
@@ -100,13 +100,12 @@ async function serverOf(
       "badArguments",
       `--${side} is missing: expected the URL of a Prometheus with the ${side} data`,
     );
+  if (side === "aggregated") return await signedInAt(context, flags, side, url);
   checkSourceUrl(side, url, 9090);
-  const prefix = side === "raw" ? "" : "aggregated-";
   return {
-    ...(await serverAt(context, flags, url, side === "raw")),
-    tenant: flags[`${prefix}tenant`],
-    token: await readToken(context, { "token-file": flags[`${prefix}token-file`] }),
-    remedy: side === "raw" ? "credentials" : "aggregatedCredentials",
+    ...(await serverAt(context, flags, url, true)),
+    tenant: flags.tenant,
+    token: await readToken(context, flags),
   };
 }
 

@@ -176,7 +176,8 @@ test("the report has the saving first, and an alert is as good as the rule that 
   });
   const { code, stdout } = await verify(rules.codeless, readersOf("codeless_total"));
   assert.equal(code, 1);
-  assert.match(stdout, /^5429 series become 5426: 3 fewer \(0 %\)\.\n1 rule: 0 proved, 1 harmful/);
+  assert.match(stdout, /^5429 series become 5426: 3 fewer \(0 %\)\.\n\d+ samples a minute become/);
+  assert.match(stdout, /: 1[12] fewer \(\d+ %\)\.\n1 rule: 0 proved, 1 harmful/);
   assert.match(stdout, /codeless_total: 4 series become 1; 3 readers: 1 compared, 1 judged by an/);
   assert.match(stdout, /job:errors:ratio .* breaks, by analysis: .*label code is gone/);
   assert.match(stdout, /BudgetBurns .* reads what a broken rule records/);

@@ -2,35 +2,39 @@
  * Proves rules: runs their readers on raw and on aggregated data, and has the dry run judge the
  * rest.
  */
-import {
-  type Allowance,
-  type PlacedExpression,
-  ruleKeyOf,
-  type Sides,
-  weightOf,
-} from "@quorate/rule-tools";
+import { type Allowance, type PlacedExpression, type Sides, weightOf } from "@quorate/rule-tools";
 import { OperationError } from "../io/operation-error.ts";
-import { withSetAside } from "../readers/set-aside.ts";
 import type { RuleFile } from "../rules/rule-file.ts";
 import { externalLabelsOf, globalSettingsOf } from "../series/prometheus.ts";
 import { paced, RangeQueries } from "../series/range-queries.ts";
 import type { RemoteSource } from "../series/remote-source.ts";
 import { firstOf } from "../text/listed.ts";
 import { formatInstant } from "../text/instant.ts";
-import { loadedRules } from "./loaded-rules.ts";
-import { type Census, type Servers, sumOf, takeCensus } from "./proof/census.ts";
+import { type Census, isChanged, type Servers, sumOf, takeCensus } from "./proof/census.ts";
 import { Judge, notRun, type Outcome, type RawSettings } from "./proof/judge.ts";
-import { type Reader, readersOf } from "./proof/readers.ts";
+import { type NativeNames, nativeNamesOf, withNativeNames } from "./proof/native-names.ts";
+import { type Reader, readersOf, renamed } from "./proof/readers.ts";
+import { allReadersOf } from "./proof/rule-readers.ts";
+import { type SampleRates, sampleRatesOf } from "./proof/samples.ts";
 import { type ServerDifference, serverDifferencesOf } from "./proof/server-differences.ts";
+import { shareOf } from "./proof/share.ts";
 import { Sizer } from "./proof/sizer.ts";
 import { type Subject, subjectsOfMetrics, subjectsOfRules } from "./proof/subjects.ts";
-import { culpritsOf, reads, verdictOf, type VerifiedRule } from "./proof/verdicts.ts";
+import {
+  culpritsOf,
+  reads,
+  readsMetricOf,
+  verdictOf,
+  type VerifiedRule,
+} from "./proof/verdicts.ts";
 import type { FoundExpressions } from "./read-expressions.ts";
 
 /** The input of {@link verify}. */
 interface VerifyRequest extends Record<keyof Sides, RemoteSource> {
-  /** The readers besides the rules that the raw side has loaded. */
+  /** The readers besides the rules that the two servers have loaded. */
   readonly found: FoundExpressions | undefined;
+  /** Whether the user has named files, a Grafana or the stored readers. */
+  readonly hasGiven: boolean;
   /** The rules to prove. Without them, the metrics whose series differ take their place. */
   readonly files: readonly RuleFile[] | undefined;
   /** No query reads samples from before its start. */
@@ -52,8 +56,13 @@ export interface VerifiedQuery extends Outcome {
 
 /** The result of {@link verify}. */
 export interface Verification extends Allowance {
-  /** All series of the raw side, and how many of them the rules save. */
-  readonly saving: { readonly series: number; readonly saved: number };
+  readonly saving: {
+    /** All series of the raw side, and how many of them the rules save. */
+    readonly series: number;
+    readonly saved: number;
+    /** The samples a minute of all series; absent if a server refuses to count them. */
+    readonly samples?: Record<"before" | "after", number>;
+  };
   /** The worst is first. */
   readonly rules: readonly VerifiedRule[];
   readonly queries: readonly VerifiedQuery[];
@@ -64,41 +73,75 @@ export interface Verification extends Allowance {
 const comparisonOnly =
   "Without -f, only the values of this range are compared. Give the rules to have them analyzed for other values too.";
 
+const unmatched =
+  "no rule matches its series: write_relabel_configs, or a rule that is in force but not in the file";
+
 const noDashboards =
-  "No dashboards were given, so the only readers are the raw server's rules. Use --expressions or --grafana.";
+  "No dashboards were given, so the only readers are the servers' rules. Use --expressions or --grafana.";
 
 /** @throws {@link OperationError} if a server cannot be queried at all. */
 export async function verify(request: VerifyRequest): Promise<Verification> {
   const { files, found, onProgress } = request;
-  const ruler = await loadedRules(request.raw, found?.expressions);
-  const expressions = expressionsOf(found, ruler);
+  const all = await allReadersOf(request, found, request.hasGiven);
+  const { expressions, problems } = all;
   const settings = await settingsOf(request.raw);
   const raw = paced(request.raw, request.queriesPerSecond);
   const aggregated = paced(request.aggregated, request.queriesPerSecond);
-  const servers = {
+  const whole = {
     raw: new RangeQueries(raw, settings.externalLabels),
     aggregated: new RangeQueries(aggregated, settings.externalLabels),
+  };
+  await whole.raw.ask("vector(1)", request.allowance);
+  const share = await shareOf(whole, settings.externalLabels, request.allowance);
+  const servers = {
+    ...whole,
+    aggregated: new RangeQueries(aggregated, settings.externalLabels, share),
   };
   const range = await rangeOf(request, servers);
 
   onProgress("Counting the series");
-  const census = await takeCensus(servers, range);
-  if (sumOf(census, census.keys()).raw === 0)
+  const counted = await takeCensus(servers, range);
+  if (sumOf(counted, counted.keys()).raw === 0)
     throw new OperationError(
       "invalid-input",
       `The raw server has no series from ${formatInstant(range.startMillis)} to ${formatInstant(range.endMillis)}: ` +
         "expected a range, and a tenant, with data",
     );
+  if (sumOf(counted, counted.keys()).aggregated === 0)
+    throw new OperationError(
+      "invalid-input",
+      `The aggregated server has no series of the raw one from ${formatInstant(range.startMillis)} to ${formatInstant(range.endMillis)}: ` +
+        "expected the store, and the tenant, that gets them with their external labels",
+    );
+  const native = await nativeNamesOf(servers, counted, expressions, range);
+  const { census } = native;
+  const rewrite = (each: PlacedExpression): PlacedExpression => withNativeNames(each, native);
+  onProgress("Counting the samples");
+  const rates = await sampleRatesOf(servers, census, range);
+  const samples = typeof rates === "string" ? undefined : rates;
   onProgress("Reading the series of the rules");
+  const seen = { raw, servers, census, samples, range };
   const ruled =
-    files && (await subjectsOfRules({ files, expressions, raw, servers, census, range }));
+    files && (await subjectsOfRules({ ...seen, files, expressions: expressions.map(rewrite) }));
   const outputs = ruled?.subjects.flatMap(({ metrics }) => [...metrics]) ?? [];
-  const readers = readersOf(expressions, [...new Set([...census.keys(), ...outputs])]);
-  const subjects = ruled?.subjects ?? (await subjectsOfMetrics(servers, census, readers, range));
-  const serverDifferences = await serverDifferencesOf(servers, census, subjects, range);
+  const names = new Set([...census.keys(), ...outputs, ...native.histograms.keys()]);
+  const readers = readersOf(expressions, [...names], rewrite).map((each) =>
+    withHistograms(each, native),
+  );
+  // What the receiver's own rules write is no change, and no difference between the servers.
+  const sent = new Map(
+    [...census].filter(
+      ([name, counts]) => !all.written.has(name) || counts.aggregated <= counts.raw,
+    ),
+  );
+  const subjects =
+    ruled?.subjects ?? (await subjectsOfMetrics(servers, sent, samples, readers, range));
+  const serverDifferences = await serverDifferencesOf(servers, sent, subjects, range);
 
   const judge = new Judge(servers, new Sizer(servers.raw, census), settings, range);
-  const concerned = readers.filter((reader) => subjects.some((each) => reads(reader, each)));
+  const concerned = readers.filter((reader) =>
+    subjects.some((each) => readsMetricOf(reader, each)),
+  );
   const outcomes = new Map<Reader, Outcome>();
   const unexplained = new Set<Reader>();
   for (const reader of concerned) {
@@ -111,28 +154,34 @@ export async function verify(request: VerifyRequest): Promise<Verification> {
     const lacksMetric = [...reader.metrics].some((name) => census.get(name)?.aggregated === 0);
     if (outcome.verdict === "differs" && outcome.serverSetting === undefined && !lacksMetric)
       unexplained.add(reader);
-    outcomes.set(reader, withoutServerDifference(outcome, reader, serverDifferences));
+    const isReached = subjects.some((each) => reads(reader, each));
+    outcomes.set(reader, withoutServerDifference(outcome, reader, serverDifferences, isReached));
   }
 
-  const problems = [...ruler.problems, ...(found?.problems ?? [])];
-  if (found?.expressions.length === 0) problems.push("the given readers have no expression");
-  const findings = { subjects, readers, outcomes, unexplained, lacksReaders: problems.length > 0 };
+  const findings = {
+    subjects,
+    readers,
+    outcomes,
+    unexplained,
+    lacksReaders: problems.length > 0,
+    lacksReceiver: all.unseen.length > 0,
+  };
   const rules = subjects.map((each) => verdictOf(each, findings));
-  const changed = sumOf(census, new Set(subjects.flatMap(({ metrics }) => [...metrics])));
   const isDifferent = [...outcomes.values()].some(({ verdict }) => verdict === "differs");
   return {
     ...range,
-    saving: { series: sumOf(census, census.keys()).raw, saved: changed.raw - changed.aggregated },
+    saving: savingOf(census, samples, subjects),
     rules: rules.sort(worstRuleFirst),
     queries: readers.map((each) => queryOf(each, outcomes.get(each), subjects)).sort(worstFirst),
     serverDifferences,
     warnings: [
+      ...all.unseen,
       ...problems.map((problem) => `Not checked: ${problem}`),
       ...(files ? [] : [comparisonOnly]),
-      ...(found ? [] : [noDashboards]),
+      ...(request.hasGiven ? [] : [noDashboards]),
       ...namelessWarnings(readers),
-      ...ruler.warnings,
-      ...(found?.warnings ?? []),
+      ...all.warnings,
+      ...(typeof rates === "string" ? [`The samples were not counted: ${rates}`] : []),
       ...(ruled?.warnings ?? []),
       ...(isDifferent ? await compareVersions(servers) : []),
       ...servers.raw.warnings,
@@ -141,14 +190,33 @@ export async function verify(request: VerifyRequest): Promise<Verification> {
   };
 }
 
-function expressionsOf(
-  found: FoundExpressions | undefined,
-  ruler: FoundExpressions,
-): readonly PlacedExpression[] {
-  const { expressions = [], setAside } = found ?? {};
-  const given = new Set(expressions.filter(({ rule }) => rule).map(ruleKeyOf));
-  const loaded = withSetAside(ruler.expressions, setAside);
-  return [...expressions, ...loaded.filter((each) => !given.has(ruleKeyOf(each)))];
+/** The series and samples of the subjects' metrics count; the servers may differ in others. */
+function savingOf(
+  census: Census,
+  samples: SampleRates | undefined,
+  subjects: readonly Subject[],
+): Verification["saving"] {
+  const names = subjects.flatMap(({ metrics, keepsSeries }) =>
+    [...metrics].filter((name) => !keepsSeries || !isChanged(census.get(name))),
+  );
+  const changed = sumOf(census, new Set(names));
+  const saving = {
+    series: sumOf(census, census.keys()).raw,
+    saved: changed.raw - changed.aggregated,
+  };
+  if (samples === undefined) return saving;
+  const before = sumOf(samples, samples.keys()).raw;
+  const { raw, aggregated } = sumOf(samples, new Set(names));
+  const after = before - raw + aggregated;
+  return { ...saving, samples: { before: Math.round(before), after: Math.round(after) } };
+}
+
+/** Gives a reader each histogram whose other names it selects by a pattern. */
+function withHistograms(reader: Reader, { histograms }: NativeNames): Reader {
+  const named = [...reader.metrics].flatMap((name) => histograms.get(name) ?? []);
+  if (named.length === 0) return reader;
+  const metrics = new Set([...reader.metrics, ...named]);
+  return { ...reader, metrics, uses: undefined, reason: reader.reason ?? renamed };
 }
 
 /** A selector without a name may read any metric, and yet stands in no rule's way. */
@@ -170,7 +238,6 @@ async function settingsOf(raw: RemoteSource): Promise<RawSettings> {
 /** @throws {@link OperationError} if the aggregated side has too little data yet. */
 async function rangeOf(request: VerifyRequest, servers: Servers): Promise<Allowance> {
   let { allowance } = request;
-  await servers.raw.ask("vector(1)", allowance);
   const up = await servers.aggregated.ask("count(up)", allowance);
   const firstMillis = up[0]?.points[0]?.[0] ?? 0;
   if (request.findsStart && firstMillis > allowance.startMillis)
@@ -185,19 +252,28 @@ async function rangeOf(request: VerifyRequest, servers: Servers): Promise<Allowa
 
 /** A reader that was written for a rule's results has nothing to be compared with. */
 function whyOneSided({ metrics }: Reader, census: Census): string | undefined {
+  if ([...metrics].some((name) => census.get(name)?.storedAs !== undefined)) return renamed;
   const result = [...metrics].find((name) => census.get(name)?.raw === 0);
   return result && `only the aggregated side has ${result}`;
 }
 
-/** A difference that the servers explain is no evidence, for a rule or against it. */
+/**
+ * A difference that the servers explain is no evidence, for a rule or against it.
+ *
+ * @param isReached - Whether the reader selects a series of some rule.
+ */
 function withoutServerDifference(
   outcome: Outcome,
   { metrics }: Reader,
   differences: readonly ServerDifference[],
+  isReached: boolean,
 ): Outcome {
   if (outcome.verdict !== "differs") return outcome;
   const own = differences.find(({ metric }) => metrics.has(metric));
-  const serverSetting = outcome.serverSetting ?? (own && `${own.metric}: ${own.setting}`);
+  const serverSetting =
+    outcome.serverSetting ??
+    (own && `${own.metric}: ${own.setting}`) ??
+    (isReached ? undefined : unmatched);
   if (serverSetting === undefined) return outcome;
   const reason = `the servers differ (${serverSetting})`;
   return { ...outcome, verdict: "not-run", reason, serverSetting };

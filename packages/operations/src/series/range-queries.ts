@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseFields, toFields } from "@quorate/platform";
-import type { Allowance, Curve } from "@quorate/rule-tools";
+import { type Allowance, type Curve, withinShare } from "@quorate/rule-tools";
 import type { Tag } from "@quorate/rules";
 import { OperationError } from "../io/operation-error.ts";
 import { request } from "../io/http-request.ts";
@@ -28,24 +28,38 @@ export function refusalOf(error: unknown): string {
   throw error;
 }
 
+/** Some series of a server: those in which each of these labels has one of its values. */
+export type Share = ReadonlyMap<string, readonly string[]>;
+
 /** Sends range queries to one server. */
 export class RangeQueries {
   /** The server's first warnings, which may mark partial responses. */
   readonly warnings: Set<string> = new Set();
   readonly #source: RemoteSource;
   readonly #hidden: readonly Tag[];
+  readonly #share: Share;
 
-  /** @param hidden - Labels that are left out of the responses. */
-  constructor(source: RemoteSource, hidden: readonly Tag[]) {
+  /**
+   * @param hidden - Labels that are left out of the responses.
+   * @param share - The only series that queries read.
+   */
+  constructor(source: RemoteSource, hidden: readonly Tag[], share: Share = new Map()) {
     this.#source = source;
     this.#hidden = hidden;
+    this.#share = share;
+  }
+
+  /** Whether a query can be kept to the share. For that it must be parsed. */
+  canAsk(query: string): boolean {
+    return withinShare(query, this.#share) !== undefined;
   }
 
   /**
    * @param stepsMax - A longer range is asked in pieces, so that the server holds less at once.
    * @throws {@link OperationError}, with `invalid-input` if the server refuses this query.
    */
-  async ask(query: string, range: Allowance, stepsMax: number = Infinity): Promise<Curve[]> {
+  async ask(whole: string, range: Allowance, stepsMax: number = Infinity): Promise<Curve[]> {
+    const query = this.#narrowed(whole);
     const pieceMillis = stepsMax * range.stepMillis;
     const curves = new Map<string, Curve>();
     for (let at = range.startMillis; at <= range.endMillis; at += pieceMillis) {
@@ -70,17 +84,22 @@ export class RangeQueries {
 
   /** The labels of a metric's series. A server may add those of the hours around the range. */
   async labelNames(metric: string, range: Allowance): Promise<readonly string[]> {
-    const match = ["match[]", selectorOfName(metric, [])] as const;
+    const match = ["match[]", this.#narrowed(selectorOfName(metric, []))] as const;
     const { data } = await ask(this.#source, "labels", [match, ...boundsOf(range)]);
     return listOf(data).map(String);
   }
 
   /**
-   * The values of a label among the series of a selector, which the server takes from its index.
+   * The values of a label among all series or those of a selector, from the server's index.
    */
-  async labelValues(label: string, selector: string, range: Allowance): Promise<readonly string[]> {
-    const parameters = [["match[]", selector] as const, ...boundsOf(range)];
-    const { data } = await ask(this.#source, `label/${label}/values`, parameters);
+  async labelValues(
+    label: string,
+    selector: string | undefined,
+    range: Allowance,
+  ): Promise<readonly string[]> {
+    const match = selector === undefined ? [] : [["match[]", selector] as const];
+    const path = `label/${encodeURIComponent(label)}/values`;
+    const { data } = await ask(this.#source, path, [...match, ...boundsOf(range)]);
     return listOf(data).map(String);
   }
 
@@ -95,6 +114,12 @@ export class RangeQueries {
   async version(): Promise<string | undefined> {
     const { version } = await statusOf(this.#source, "buildinfo");
     return typeof version === "string" ? version : undefined;
+  }
+
+  #narrowed(query: string): string {
+    const narrowed = withinShare(query, this.#share);
+    if (narrowed !== undefined) return narrowed;
+    throw new OperationError("invalid-input", `Cannot keep to one sender's series in ${query}`);
   }
 
   async #askPiece(query: string, range: Allowance): Promise<readonly Curve[]> {

@@ -106,19 +106,47 @@ export function withMatcher(
   const parsed = parseExpression(query);
   if ("problem" in parsed) return undefined;
   const { syntax, uses } = parsed;
+  const needing = selectorNodesOf(syntax).filter(({ from }) => {
+    const use = uses.get(from);
+    return use !== undefined && hasLabel(use.labels, label);
+  });
+  if (needing.length === 0) return undefined;
+  return withAdded(query, needing, matcherText(label, operator, pattern));
+}
+
+/**
+ * Narrows all selectors of a query to the series in which each label has one of its values.
+ *
+ * @returns Undefined if the query cannot be parsed.
+ */
+export function withinShare(
+  query: string,
+  share: ReadonlyMap<string, readonly string[]>,
+): string | undefined {
+  if (share.size === 0) return query;
+  const parsed = parseExpression(query);
+  if ("problem" in parsed) return undefined;
+  const matchers = [...share].map(([label, values]) =>
+    matcherText(label, "=~", values.map(literalPattern).join("|")),
+  );
+  return withAdded(query, selectorNodesOf(parsed.syntax), matchers.join(","));
+}
+
+function matcherText(label: string, operator: string, pattern: string): string {
   const name = /^[a-z_]\w*$/i.test(label) ? label : JSON.stringify(label);
-  const matcher = `${name}${operator}${JSON.stringify(pattern)}`;
+  return `${name}${operator}${JSON.stringify(pattern)}`;
+}
+
+function withAdded(query: string, selectors: readonly SyntaxNode[], matchers: string): string {
   let text = query;
   // From the end, so that the positions of the others stay right.
-  for (const node of selectorNodesOf(syntax).toReversed()) {
-    const use = uses.get(node.from);
-    if (use === undefined || !hasLabel(use.labels, label)) continue;
+  for (const node of selectors.toReversed()) {
     const braces = node.getChild("LabelMatchers");
-    const [at, added] = braces ? [braces.to - 1, matcher] : [node.to, `{${matcher}}`];
+    const [at, added] = braces ? [braces.to - 1, matchers] : [node.to, `{${matchers}}`];
     const comma = braces && !/[{,]\s*$/.test(text.slice(0, at)) ? "," : "";
     text = text.slice(0, at) + comma + added + text.slice(at);
   }
-  return text === query ? undefined : text;
+  return text;
 }
 
 /**

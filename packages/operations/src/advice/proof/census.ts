@@ -9,7 +9,12 @@ export type Servers = Readonly<Record<keyof Sides, RangeQueries>>;
 export type Counts = Readonly<Record<keyof Sides, number>>;
 
 /** The counts of each metric that either server has. */
-export type Census = ReadonlyMap<string, Counts>;
+export type Census = ReadonlyMap<string, Counts & Renamed>;
+
+interface Renamed {
+  /** The name under which the aggregated side has one series for each, if that is another. */
+  readonly storedAs?: string;
+}
 
 /** One query counts several metrics, up to this length of their names and this many series. */
 const batchMax = { characters: 1_500, series: 50_000 };
@@ -59,7 +64,7 @@ export function isChanged(counts: Counts | undefined): boolean {
   return counts !== undefined && counts.raw !== counts.aggregated;
 }
 
-/** The series of some metrics together. */
+/** The counts of some metrics together. */
 export function sumOf(census: Census, names: Iterable<string>): Counts {
   const sum = { raw: 0, aggregated: 0 };
   for (const name of names) {

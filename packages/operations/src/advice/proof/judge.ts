@@ -245,6 +245,8 @@ export class Judge {
   }
 
   async #askBoth(whole: string, range: Allowance): Promise<Responses | Outcome> {
+    if (!this.#servers.aggregated.canAsk(whole))
+      return notRun(whole, "it cannot be parsed, and so would read other senders' series too");
     const sized = await this.#sizer.fit(whole, range);
     if (typeof sized === "string") return notRun(whole, sized);
     const { query, stepsMax, sample } = sized;

@@ -13,6 +13,9 @@ import {
 } from "@quorate/rule-tools";
 import { expressionSource } from "../../text/expression-source.ts";
 
+/** Why a reader of a native histogram's other names is not run. */
+export const renamed = "the servers have different names for a native histogram that it reads";
+
 /** An expression, with all dashboards and rules that have it. */
 export interface Reader {
   readonly expression: PlacedExpression;
@@ -27,17 +30,25 @@ export interface Reader {
   readonly nameless: readonly string[];
 }
 
-/** @param names - All metrics that are known. */
+/**
+ * @param names - All metrics that are known.
+ * @param rewrite - Gives the form of an expression that is analyzed. If it differs, none is run.
+ */
 export function readersOf(
   expressions: readonly PlacedExpression[],
   names: readonly string[],
+  rewrite = (expression: PlacedExpression): PlacedExpression => expression,
 ): readonly Reader[] {
   const policy = new Policy(expressions);
   const all = new Map<string, Reader>();
   for (const expression of expressions) {
     const { text, timing, rule, place } = expression;
     const key = JSON.stringify([text, timing, rule, waiverOfWhole(expression)]);
-    const reader = all.get(key) ?? readerOf(expression, policy, names);
+    let reader = all.get(key);
+    if (reader === undefined) {
+      reader = readerOf(rewrite(expression), policy, names);
+      if (reader.expression.text !== text) reader = { ...reader, reason: reader.reason ?? renamed };
+    }
     reader.places.push(`${place} (${expressionSource(expression)})`.trim());
     all.set(key, reader);
   }

@@ -29,18 +29,24 @@ export async function serverDifferencesOf(
 ): Promise<readonly ServerDifference[]> {
   const differences: ServerDifference[] = [];
   let probed = 0;
+  const causes = subjects.filter(({ keepsSeries }) => !keepsSeries);
   for (const [metric, counts] of census) {
-    if (!isChanged(counts) || subjects.some(({ metrics }) => metrics.has(metric))) continue;
+    if (!isChanged(counts) || causes.some(({ metrics }) => metrics.has(metric))) continue;
     let setting = "write_relabel_configs, or a rule that is in force but not in the file";
     if (counts.aggregated > counts.raw) setting = "another sender writes to the aggregated side";
     else if (probed++ < probedMax && (await hasHistograms(metric, servers, range)))
       setting = "send_native_histograms, or the receiver does not take native histograms";
-    differences.push({ metric, ...counts, setting });
+    differences.push({ metric, raw: counts.raw, aggregated: counts.aggregated, setting });
   }
   return differences;
 }
 
-async function hasHistograms(metric: string, { raw }: Servers, range: Allowance): Promise<boolean> {
+/** Whether the raw side has a metric as a native histogram. */
+export async function hasHistograms(
+  metric: string,
+  { raw }: Servers,
+  range: Allowance,
+): Promise<boolean> {
   const query = `count(histogram_count(${selectorOfNames([metric])}))`;
   const found = await raw.ask(query, probesOf(range)).catch(refusalOf);
   return typeof found !== "string" && found.length > 0;

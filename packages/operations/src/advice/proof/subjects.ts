@@ -7,7 +7,13 @@ import {
   type PlacedExpression,
   type Use,
 } from "@quorate/rule-tools";
-import { defaultLatenessMillis, parseSelector } from "@quorate/rules";
+import {
+  defaultLatenessMillis,
+  type LabelMatcher,
+  type Metric,
+  parseSelector,
+  SeriesSelector,
+} from "@quorate/rules";
 import type { RuleFile } from "../../rules/rule-file.ts";
 import { selectorOfName } from "../../series/prometheus-forms.ts";
 import type { RemoteSource } from "../../series/remote-source.ts";
@@ -15,6 +21,7 @@ import { dryRun } from "../dry-run.ts";
 import type { RuleName } from "../rule-counts.ts";
 import {
   type Census,
+  type Counts,
   isChanged,
   probesOf,
   selectorOfNames,
@@ -22,6 +29,8 @@ import {
   sumOf,
 } from "./census.ts";
 import type { Reader } from "./readers.ts";
+import type { SampleRates } from "./samples.ts";
+import { subjectOfThinning } from "./thinning.ts";
 
 /** A rule, or a metric in the place of the rules that have changed it. */
 export interface Subject {
@@ -31,6 +40,12 @@ export interface Subject {
   /** The number of its input series, and what is stored in their place. */
   readonly before: number;
   readonly after: number;
+  /** Its samples a minute on each server, if it saves those and no series. */
+  readonly samples?: Counts;
+  /** Whether it is known to leave every series, so that it explains no missing one. */
+  readonly keepsSeries?: boolean;
+  /** Whether a selector can read one of its input series or results. */
+  selects(use: Use): boolean;
   /** Why the aggregated side does not seem to run it; undefined if it does. */
   readonly whyNotInForce: string | undefined;
   /** Why it breaks a reader, whatever today's data show; undefined if it is not known to. */
@@ -46,6 +61,7 @@ interface RulesRequest {
   readonly raw: RemoteSource;
   readonly servers: Servers;
   readonly census: Census;
+  readonly samples: SampleRates | undefined;
   readonly range: Allowance;
 }
 
@@ -54,6 +70,8 @@ interface Reach {
   readonly metrics: Set<string>;
   /** The labels that its results keep of their inputs, by the results' metric. */
   readonly labels: Map<string, Set<string>>;
+  /** Its results, by their ids. */
+  readonly results: Map<string, Metric>;
   /** The input series that are stored as well. */
   kept: number;
   /** The lowest limit on its results. */
@@ -81,10 +99,14 @@ export async function subjectsOfRules(
     (name) => hasFilters || [...selectors.values()].some((each) => each.admitsName(name)),
   );
   const reaches = new Map<string, Reach>();
+  /** For each metric, how many of its series do not pass through. */
+  const replaced = new Map<string, number>();
+  let previous: Metric | undefined;
   const atMillis = probesOf(range).endMillis;
   const result = await dryRun({
     stored: new Map(),
-    files,
+    // Thinning changes no series, and is judged apart.
+    files: files.map((file) => ({ ...file, rules: { ...file.rules, thinningRules: [] } })),
     prune: false,
     // Whether a store accepts the rules is not the question here.
     validation: { maxRollupLevels: Infinity, maxTransformationDerivativeOrder: Infinity },
@@ -106,6 +128,7 @@ export async function subjectsOfRules(
       const reach = reaches.get(key) ?? {
         metrics: new Set(),
         labels: new Map(),
+        results: new Map(),
         kept: 0,
         maxSeries: Infinity,
         joinsMetric: false,
@@ -114,6 +137,8 @@ export async function subjectsOfRules(
       reach.metrics.add(input.name);
       for (const { metric, cap } of results) {
         reach.metrics.add(metric.name);
+        reach.results.set(metric.id, metric);
+        if (cap !== undefined) reach.results.set(cap.overflow.id, cap.overflow);
         const labels = reach.labels.get(metric.name) ?? new Set();
         reach.labels.set(metric.name, labels);
         for (const { name } of metric.labels)
@@ -122,6 +147,8 @@ export async function subjectsOfRules(
         reach.joinsMetric ||= metric.name !== input.name && Boolean(census.get(metric.name)?.raw);
       }
       if (isPassedOn) reach.kept += 1;
+      else if (input !== previous) replaced.set(input.name, (replaced.get(input.name) ?? 0) + 1);
+      previous = input;
     },
   });
   const gaps = result.unchecked.filter(({ kind }) => kind === "missing-series");
@@ -146,20 +173,46 @@ export async function subjectsOfRules(
     const mayMatch = (use: Use): boolean =>
       [...metrics].some((each) => admitsName(use, each)) ||
       (namesOf(use)?.some((each) => selectors.get(name)?.admitsName(each)) ?? metrics.size === 0);
+    const selects = (use: Use): boolean => {
+      if (!mayMatch(use)) return false;
+      const alternatives = rule.kind === "aggregation" && selectors.get(name)?.alternatives;
+      if (!alternatives || alternatives.some((each) => !excludes(each, use.matchers))) return true;
+      const selector = new SeriesSelector([use.matchers]);
+      return reach?.results.values().some((each) => selector.matches(each)) ?? false;
+    };
     return {
       name,
       metrics,
+      selects,
       before: matches,
       after,
       whyNotInForce: whyNotInForce(predicted !== matches && !hasChanged, lacking.get(reach)),
       whyBroken: ({ expression, uses = [] }) =>
         broken
           .get(keyOf(expression))
-          ?.find((reason) => uses.some((use) => isAbout(reason, use) && mayMatch(use))),
+          ?.find((reason) => uses.some((use) => isAbout(reason, use) && selects(use))),
       isAnalyzed: ({ uses }) => uses !== undefined && gaps.length === 0 && isForeseen,
     };
   });
+  const matched = new Set(subjects.flatMap(({ metrics }) => [...metrics]));
+  const taken = new Set(
+    replaced.keys().filter((name) => (replaced.get(name) ?? 0) >= sumOf(census, [name]).raw),
+  );
+  for (const rule of files.flatMap(({ rules }) => rules.thinningRules ?? []))
+    subjects.push(subjectOfThinning(rule, { ...request, matched, taken }));
   return { subjects, warnings: gaps.map(({ message }) => message) };
+}
+
+/** Whether no series, today's or a later one, can meet both lists of conditions. */
+function excludes(some: readonly LabelMatcher[], others: readonly LabelMatcher[]): boolean {
+  const rejects = (one: LabelMatcher, other: LabelMatcher): boolean =>
+    one.literals()?.values.every((value) => !other.matches(value)) ??
+    (one.operator === "=~" && other.operator === "!~" && one.value === other.value);
+  return some.some((one) =>
+    others.some(
+      (other) => one.label === other.label && (rejects(one, other) || rejects(other, one)),
+    ),
+  );
 }
 
 function whyNotInForce(isUnchanged: boolean, lackingLabel: string | undefined): string | undefined {
@@ -171,29 +224,38 @@ function whyNotInForce(isUnchanged: boolean, lackingLabel: string | undefined): 
 /** A label that a rule keeps, and that its results on the aggregated side lack. */
 async function lackingLabelOf(
   { labels }: Reach,
-  { servers, range }: RulesRequest,
+  { servers, census, range }: RulesRequest,
 ): Promise<string | undefined> {
   for (const [metric, kept] of labels) {
-    const found = await servers.aggregated.labelNames(metric, range);
+    const found = await servers.aggregated.labelNames(
+      census.get(metric)?.storedAs ?? metric,
+      range,
+    );
     const label = [...kept].find((each) => !found.includes(each));
     if (label !== undefined) return `the label ${label} of ${metric}`;
   }
   return undefined;
 }
 
-/** Without the rules, nothing is known of a metric but the labels that it has lost. */
+/** Without the rules, nothing is known of a metric but the labels and samples that it has lost. */
 export async function subjectsOfMetrics(
   servers: Servers,
   census: Census,
+  samples: SampleRates | undefined,
   readers: readonly Reader[],
   range: Allowance,
 ): Promise<readonly Subject[]> {
   const subjects: Subject[] = [];
   for (const [name, counts] of census) {
     const isRead = readers.some(({ metrics }) => metrics.has(name));
-    const lost = isRead && counts.aggregated > 0 ? await lostLabelsOf(name, servers, range) : [];
+    const lost =
+      isRead && counts.aggregated > 0
+        ? await lostLabelsOf(name, counts.storedAs, servers, range)
+        : [];
     // A metric with one series keeps its count when it loses a label.
-    if (!isChanged(counts) && lost.length === 0) continue;
+    const isSame = !isChanged(counts) && lost.length === 0;
+    const rates = samples?.get(name);
+    if (isSame && !(rates && isThinned(rates, counts))) continue;
     const whyBroken = ({ uses = [] }: Reader): string | undefined => {
       for (const use of uses.filter((each) => admitsName(each, name))) {
         if (counts.aggregated === 0) return `${use.text} selects nothing: the metric is gone`;
@@ -207,6 +269,8 @@ export async function subjectsOfMetrics(
       metrics: new Set([name]),
       before: counts.raw,
       after: counts.aggregated,
+      ...(isSame && rates && { samples: rates }),
+      selects: (use) => admitsName(use, name),
       whyNotInForce: undefined,
       whyBroken,
       isAnalyzed: () => false,
@@ -215,10 +279,20 @@ export async function subjectsOfMetrics(
   return subjects;
 }
 
-async function lostLabelsOf(name: string, servers: Servers, range: Allowance): Promise<string[]> {
+/** Whether more samples are missing than the ends of the counted minutes explain. */
+function isThinned(rates: Counts, series: Counts): boolean {
+  return rates.aggregated < 0.6 * rates.raw && rates.raw > series.raw;
+}
+
+async function lostLabelsOf(
+  name: string,
+  storedAs: string | undefined,
+  servers: Servers,
+  range: Allowance,
+): Promise<string[]> {
   const [raw, aggregated] = await Promise.all([
     servers.raw.labelNames(name, range),
-    servers.aggregated.labelNames(name, range),
+    servers.aggregated.labelNames(storedAs ?? name, range),
   ]);
   const lost: string[] = [];
   // The raw server also lists the labels of series that ended before the trial.

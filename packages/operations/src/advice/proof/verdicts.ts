@@ -25,6 +25,8 @@ export interface Evidence {
 /** What became of one rule. */
 export interface VerifiedRule extends Pick<Subject, "name" | "before" | "after"> {
   readonly verdict: "proved" | "harmful" | "unproved";
+  /** Its samples a minute, if it saves those and no series. */
+  readonly samples?: Record<"before" | "after", number>;
   /** Why it is unproved, if not for one of its readers. */
   readonly reason?: string;
   readonly readers: readonly Evidence[];
@@ -40,9 +42,18 @@ export interface Findings {
   readonly unexplained: ReadonlySet<Reader>;
   /** Whether some dashboards or alerts could not be read, and may read any metric. */
   readonly lacksReaders: boolean;
+  /** Whether some receiver has not listed its rules. */
+  readonly lacksReceiver: boolean;
 }
 
-export function reads({ metrics }: Reader, subject: Subject): boolean {
+/** Whether a reader can select one of a subject's input series or results. */
+export function reads(reader: Reader, subject: Subject): boolean {
+  return (
+    readsMetricOf(reader, subject) && (reader.uses?.some((use) => subject.selects(use)) ?? true)
+  );
+}
+
+export function readsMetricOf({ metrics }: Reader, subject: Subject): boolean {
   return [...metrics].some((name) => subject.metrics.has(name));
 }
 
@@ -56,7 +67,7 @@ export function culpritsOf(reader: Reader, subjects: readonly Subject[]): readon
 }
 
 export function verdictOf(subject: Subject, findings: Findings): VerifiedRule {
-  const { name, before, after } = subject;
+  const { name, before, after, samples } = subject;
   const direct = findings.readers.filter(
     (reader) => reads(reader, subject) || subject.whyBroken(reader) !== undefined,
   );
@@ -70,7 +81,11 @@ export function verdictOf(subject: Subject, findings: Findings): VerifiedRule {
   const readers = [...evidence].flatMap(([{ places }, each]) =>
     places.map((reader) => ({ reader, ...each })),
   );
-  const rule = { name, before, after, readers };
+  const rates = samples && {
+    before: Math.round(samples.raw),
+    after: Math.round(samples.aggregated),
+  };
+  const rule = { name, before, after, ...(rates && { samples: rates }), readers };
   if (readers.some(({ verdict }) => verdict === "broken")) return { ...rule, verdict: "harmful" };
   const reason = whyUnproved(subject, findings);
   if (reason !== undefined) return { ...rule, verdict: "unproved", reason };
@@ -78,7 +93,10 @@ export function verdictOf(subject: Subject, findings: Findings): VerifiedRule {
   return { ...rule, verdict: isProved ? "proved" : "unproved" };
 }
 
-function whyUnproved(subject: Subject, { readers, lacksReaders }: Findings): string | undefined {
+function whyUnproved(subject: Subject, findings: Findings): string | undefined {
+  const { readers, lacksReaders, lacksReceiver } = findings;
+  if (lacksReceiver)
+    return "a receiver's rules were not read, so one may need it; the first warning says what to give";
   if (readers.length === 0)
     return "no reader was given, so nothing shows that nobody reads it; use --expressions or --grafana";
   if (lacksReaders)
