@@ -7,14 +7,16 @@
  */
 
 const placeholder = ":id";
-/** A long number, a hash or UUID, or a ULID. Each may have a prefix, as in `order-48151`. */
-const longId = "(?:[A-Za-z]+[_-])?(?:[0-9]{5,}|[0-9a-fA-F-]{16,}|[0-7][0-9A-Za-z]{25})";
+/** What may stand before a long number, a hash or a UUID, as in `order-48151`. */
+const prefix = "[A-Za-z]{0,16}[_-]?";
+const ulid = "[0-7][0-9A-Za-z]{25}";
 /**
  * A prefix and random characters, as in `cus_NffrFeUfNV2Hib`. An early digit or capital tells them
  * from a long word, as in `payment_authorizations`: the patterns of PromQL cannot look ahead.
  */
 const randomId = "[a-z_]+_[a-z]{0,3}[0-9A-Z][0-9A-Za-z]{10,}";
-const idPattern = `(?:[0-9]+|${longId}|${randomId}|${placeholder})`;
+/** It has no inner groups, so that the check of readers can make up a path that matches it. */
+const idPattern = `(?:[0-9]+|${prefix}[0-9]{5,}|${prefix}[0-9a-fA-F-]{16,}|${ulid}|${randomId}|${placeholder})`;
 const idSegments = new RegExp(`(?<=/)${idPattern}(?=/|$)`, "g");
 
 /** The pattern of all values that are routes. */
