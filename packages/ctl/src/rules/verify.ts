@@ -59,7 +59,6 @@ export async function verify(context: Context, flags: VerifyFlags): Promise<void
         raw,
         aggregated,
         found,
-        hasGiven: flags.expressions.length > 0 || flags.grafana !== undefined || ages.length > 0,
         allowance,
         files,
         findsStart: flags.from === undefined,

@@ -33,8 +33,6 @@ import type { FoundExpressions } from "./read-expressions.ts";
 interface VerifyRequest extends Record<keyof Sides, RemoteSource> {
   /** The readers besides the rules that the two servers have loaded. */
   readonly found: FoundExpressions | undefined;
-  /** Whether the user has named files, a Grafana or the stored readers. */
-  readonly hasGiven: boolean;
   /** The rules to prove. Without them, the metrics whose series differ take their place. */
   readonly files: readonly RuleFile[] | undefined;
   /** No query reads samples from before its start. */
@@ -82,7 +80,7 @@ const noDashboards =
 /** @throws {@link OperationError} if a server cannot be queried at all. */
 export async function verify(request: VerifyRequest): Promise<Verification> {
   const { files, found, onProgress } = request;
-  const all = await allReadersOf(request, found, request.hasGiven);
+  const all = await allReadersOf(request, found);
   const { expressions, problems } = all;
   const settings = await settingsOf(request.raw);
   const raw = paced(request.raw, request.queriesPerSecond);
@@ -178,7 +176,7 @@ export async function verify(request: VerifyRequest): Promise<Verification> {
       ...all.unseen,
       ...problems.map((problem) => `Not checked: ${problem}`),
       ...(files ? [] : [comparisonOnly]),
-      ...(request.hasGiven ? [] : [noDashboards]),
+      ...(found ? [] : [noDashboards]),
       ...namelessWarnings(readers),
       ...all.warnings,
       ...(typeof rates === "string" ? [`The samples were not counted: ${rates}`] : []),

@@ -17,16 +17,10 @@ interface AllReaders extends Pick<FoundExpressions, "expressions" | "problems" |
   readonly written: ReadonlySet<string>;
 }
 
-const noExpression = "the given readers have no expression";
-
-/**
- * @param hasGiven - Whether the user has named files, a Grafana or the stored readers.
- * @throws {@link OperationError} if a server fails.
- */
+/** @throws {@link OperationError} if a server fails. */
 export async function allReadersOf(
   { raw, aggregated }: Record<keyof Sides, RemoteSource>,
   found: FoundExpressions | undefined,
-  hasGiven: boolean,
 ): Promise<AllReaders> {
   const { expressions: given = [], receivers: known = [], setAside } = found ?? {};
   const scraper = await loadedRules(raw, given);
@@ -60,7 +54,7 @@ export async function allReadersOf(
     problems: [
       ...scraper.problems,
       ...(found?.problems ?? []),
-      ...(hasGiven && given.length === ofRulers.length ? [noExpression] : []),
+      ...(found?.expressions.length === 0 ? ["the given readers have no expression"] : []),
     ],
     warnings: [...scraper.warnings, ...(found?.warnings ?? [])],
     unseen,

@@ -97,7 +97,7 @@ function whyUnproved(subject: Subject, findings: Findings): string | undefined {
   const { readers, lacksReaders, lacksReceiver } = findings;
   if (lacksReceiver)
     return "a receiver's rules were not read, so one may need it; the first warning says what to give";
-  if (readers.length === 0)
+  if (readers.every(({ expression }) => expression.isScraperOnly))
     return "no reader was given, so nothing shows that nobody reads it; use --expressions or --grafana";
   if (lacksReaders)
     return "not all readers could be read, so one may need it; mend or leave out what the warnings name";
