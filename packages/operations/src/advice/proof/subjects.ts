@@ -165,7 +165,11 @@ export async function subjectsOfRules(
     const measured = sumOf(census, metrics);
     const predicted = makes + (reach?.kept ?? 0);
     // The servers do not show which of several rules has saved a series.
-    const after = isShared ? predicted : Math.max(0, matches - measured.raw + measured.aggregated);
+    // Nor do they show whether a missing series is one that the rule does not match.
+    const least = measured.raw > matches ? predicted : 0;
+    const after = isShared
+      ? predicted
+      : Math.max(least, matches - measured.raw + measured.aggregated);
     const hasChanged = [...metrics].some((each) => isChanged(census.get(each)));
     // The dry run has not seen the other metric's series, nor those that will pass a limit.
     const isForeseen = reach === undefined || (!reach.joinsMetric && makes < reach.maxSeries);
