@@ -1,12 +1,12 @@
 /** Reads the rules that Grafana's data sources evaluate themselves, through Grafana. */
-import { parseFields, toFields } from "@quorate/platform";
+import { parseFields, type toFields } from "@quorate/platform";
 import type { PlacedExpression } from "@quorate/rule-tools";
 import { request } from "../io/http-request.ts";
 import { OperationError } from "../io/operation-error.ts";
 import { checked } from "../series/prometheus.ts";
 import { publicUrl, type RemoteSource, requestTo } from "../series/remote-source.ts";
 import { expressionsOf, withoutAlerts } from "./loaded-rules.ts";
-import type { Receiver } from "./receivers.ts";
+import type { Receiver } from "./read-expressions.ts";
 
 /** The path below Grafana's address at which each data source has its page. */
 export const dataSourcePages = "/connections/datasources/edit/";

@@ -9,7 +9,6 @@ import { reasonOf } from "../io/files.ts";
 import type { ReaderTiming } from "../readers/timing.ts";
 import { fileSource, type TextSource } from "../series/read-series.ts";
 import { isQueryLog, LoggedQueries } from "./query-log.ts";
-import type { Receiver } from "./receivers.ts";
 
 /** The PromQL expressions in a set of dashboards, rule files and query logs. */
 export interface FoundExpressions {
@@ -30,6 +29,16 @@ export interface FoundExpressions {
   readonly receivers?: readonly Receiver[] | undefined;
   /** The URLs of known aggregators, which have no readers of their own. */
   readonly aggregators?: readonly string[] | undefined;
+}
+
+/** A store that was asked for its rules. */
+export interface Receiver {
+  /** The address of its query API, without credentials. */
+  readonly url: string;
+  /** Why it has not listed its rules, if it has not. */
+  readonly problem?: string;
+  /** Whether the user has named it as a receiver. A data source of Grafana may be any server. */
+  readonly isNamed: boolean;
 }
 
 /**

@@ -7,20 +7,10 @@ import { ask, askIfAllowed, listingComment, settingsOf } from "../series/prometh
 import { publicUrl, type RemoteSource } from "../series/remote-source.ts";
 import { counted } from "../text/counted.ts";
 import { expressionsOf, withoutAlerts } from "./loaded-rules.ts";
-import type { FoundExpressions } from "./read-expressions.ts";
-
-/** A store that was asked for its rules. */
-export interface Receiver {
-  /** The address of its query API, without credentials. */
-  readonly url: string;
-  /** Why it has not listed its rules, if it has not. */
-  readonly problem?: string;
-  /** Whether the user has named it as a receiver. A data source of Grafana may be any server. */
-  readonly isNamed: boolean;
-}
+import type { FoundExpressions, Receiver } from "./read-expressions.ts";
 
 /** What is known of the rules at the receivers. */
-export interface ReceiverSight {
+interface ReceiverSight {
   /** Whether some receiver has listed its rules, and none is known that has not. */
   readonly isComplete: boolean;
   /** One sentence for each receiver whose rules were not seen, with what to do. */
