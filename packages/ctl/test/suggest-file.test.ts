@@ -65,6 +65,15 @@ test("a file stays as it is, before and behind its rules, and whatever its ends 
       assert.equal((await next(each, { ...shop, series })).stdout, each);
 });
 
+test("a panel that writes a label breaks a rule only if the series have that label", async () => {
+  const panels = ['sum by (to) (label_replace(rate(orders_total[5m]), "to", "$1", "job", "(.*)"))'];
+  const text = await first({ series: raw, panels });
+  assert.match(text, /without: \[node, pod\]/);
+  assert.equal((await next(text, { series: raw, panels })).stdout, text);
+  const series = pods('orders_total{job="shop",node="n%",pod="p#",to="%"}');
+  assert.notEqual((await next(text, { series, panels })).stdout, text);
+});
+
 test("a new label tightens the rule, which also keeps removing what the receiver does not show", async () => {
   const text = await first(shop);
   for (const labels of ['node="n%",pod="p#",pod_ip="#"', 'pod_ip="#"']) {

@@ -70,11 +70,18 @@ export async function maintainRules(
   const timing = { ...options, latenessMillis: settings.latenessMillis };
   const present = file.own.map(({ rule }) => rule);
   const expressions = expressionsFor(present, request);
-  const check: Check = (own) => checkRules(joined(written, own), expressions, { timing }).conflicts;
-  const mends = mendsOf(present, check);
-  const mended = present.flatMap((rule) => (mends.get(rule.name) ?? { rule }).rule ?? []);
+  const checked = new Map<string, readonly Conflict[]>();
+  const suppose: Check = (own) =>
+    checked.getOrInsertComputed(
+      JSON.stringify(own),
+      () => checkRules(joined(written, own), expressions, { timing }).conflicts,
+    );
+  const supposed = mendsOf(present, suppose);
+  const mended = present.flatMap((rule) => (supposed.get(rule.name) ?? { rule }).rule ?? []);
   const counter = new OwnCounter(present, mended, request);
   const advice = await suggest({ ...request, options, stored: asStored(written), own: counter });
+  const check: Check = (own) => suppose(own).filter((each) => !isRefuted(each, counter));
+  const mends = mendsOf(present, check);
   const own = file.own.map((each): OwnRule => {
     const mend = mends.get(each.rule.name);
     const next = mend?.rule && counter.yieldOf(mend.rule);
@@ -173,6 +180,18 @@ function expressionsFor(
       .map(({ expression }) => ({ ...expression, text: `{__name__=${JSON.stringify(name)}}` })),
   );
   return [...readers.expressions, ...renamed];
+}
+
+/**
+ * Whether a conflict only follows from a label that the check has supposed, because a reader
+ * overwrites it, and that the series do not have.
+ */
+function isRefuted({ metric, readers }: Conflict, counter: OwnCounter): boolean {
+  const labels = counter.labelsOf([metric]);
+  return readers
+    .flatMap(({ reasons }) => reasons)
+    .map((reason) => /collide once (\S+) is overwritten$/.exec(reason)?.[1])
+    .every((label) => label !== undefined && label !== "__name__" && !labels.has(label));
 }
 
 /** What has to become of the rules that break readers, by their names. */
