@@ -41,6 +41,13 @@ export { RuleYield } from "./suggest/rule-yields.ts";
 export { SeriesTable } from "./suggest/series-table.ts";
 export { suggestRules } from "./suggest/suggest.ts";
 export {
+  describeThinning,
+  formatThinning,
+  ownThinningMillis,
+  reviseThinning,
+} from "./suggest/thinning-file.ts";
+export { planThinning } from "./suggest/thinning.ts";
+export {
   type Allowance,
   compareAlerts,
   compareValues,

@@ -67,7 +67,7 @@ export {
 } from "./document/r2-output.ts";
 export { parseTransformation } from "./document/read-rules.ts";
 export { plainRuleOptions } from "./document/rule-options.ts";
-export { thinningRule } from "./document/thinning.ts";
+export { plainThinning, thinningRule } from "./document/thinning.ts";
 export type { Tree } from "./document/tree.ts";
 export { FilterError } from "./filter/filter-error.ts";
 export { type FilterClause, parseFilter } from "./filter/tag-filter.ts";

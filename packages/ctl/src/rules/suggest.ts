@@ -8,8 +8,8 @@ import {
   type SuggestRequest,
 } from "@quorate/operations";
 import { CommandLineError } from "@quorate/program";
-import { formatAdvice, type Spelling } from "@quorate/rule-tools";
-import { aggregateLimits, plainAggregationRule } from "@quorate/rules";
+import { describeThinning, formatAdvice, formatThinning, type Spelling } from "@quorate/rule-tools";
+import { aggregateLimits, plainAggregationRule, plainThinning } from "@quorate/rules";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
 import { type ReaderFlags, readersOf } from "./readers.ts";
@@ -60,18 +60,30 @@ export async function suggest(context: Context, given: SuggestFlags): Promise<vo
     );
   }
   const settings = await settingsOf(context, flags, !flags["ignore-stored"]);
+  const request = {
+    readers,
+    settings,
+    sources,
+    options,
+    assumedScrapeMillis: flags["scrape-interval"],
+  };
   if (inForce !== undefined) {
-    const next = await maintainRules({ ...inForce, readers, settings, sources, options });
+    const next = await maintainRules({ ...inForce, ...request });
     return await printNextVersion(context, flags, next);
   }
-  const advice = await suggestRules({ readers, stored, settings, sources, options });
-  const { series: count, seriesAfter, expressions } = advice;
+  const advice = await suggestRules({ ...request, stored });
+  const { series: count, seriesAfter, expressions, thinning } = advice;
   const warnings = advice.warnings.map(({ message }) => message);
   const saved = count - seriesAfter;
   const summary =
     `${counted(advice.suggestions.length, "rule")} would save ${saved} of ${count} series ` +
     `(${((100 * saved) / count).toFixed(1)} %), checked against ${counted(expressions, "expression")}.`;
-  const remarks = [...ages, ...timingText(advice), ...furtherSavingsText(advice)];
+  const remarks = [
+    ...ages,
+    ...timingText(advice),
+    ...furtherSavingsText(advice),
+    ...(thinning ? describeThinning(thinning) : []),
+  ];
   if (output.format === "json") {
     const suggestions = advice.suggestions.map((each) => ({
       ...each,
@@ -81,16 +93,24 @@ export async function suggest(context: Context, given: SuggestFlags): Promise<vo
       ...blocker,
       rewrite: rewrite && { ...rewrite, rule: rewrite.rule && plainAggregationRule(rewrite.rule) },
     }));
-    await output.print({ unseen, ...advice, warnings, suggestions, blockers }, String);
+    const plan = thinning?.samples && { ...thinning, rule: plainThinning(thinning.rule) };
+    await output.print(
+      { unseen, ...advice, warnings, suggestions, blockers, thinning: plan },
+      String,
+    );
   } else {
     output.write(
-      formatAdvice(advice, [
-        ...unseen.map((each) => `WARNING: ${each}`),
-        summary,
-        ...remarks,
-        ...warnings.map((each) => `WARNING: ${each}`),
-        ...hints,
-      ]),
+      formatAdvice(
+        advice,
+        [
+          ...unseen.map((each) => `WARNING: ${each}`),
+          summary,
+          ...remarks,
+          ...warnings.map((each) => `WARNING: ${each}`),
+          ...hints,
+        ],
+        thinning && formatThinning(thinning),
+      ),
     );
   }
   // Missing series were already reported while reading.

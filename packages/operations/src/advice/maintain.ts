@@ -16,9 +16,11 @@ import {
   MaintainedRules,
   type PlacedExpression,
   type OwnRule,
+  ownThinningMillis,
   placeOf,
   type Revision,
   reviseRules,
+  reviseThinning,
   RuleYield,
 } from "@quorate/rule-tools";
 import {
@@ -63,10 +65,11 @@ export async function maintainRules(
 ): Promise<Maintained & Pick<Suggestions, "warnings">> {
   const { text, files, settings, sources } = request;
   const file = new MaintainedRules(text);
-  const written = handWritten(files, file.own);
+  const thinningMillis = ownThinningMillis(text);
+  const written = handWritten(files, file.own, thinningMillis !== undefined);
   const queryOffsetMillis =
     request.options.queryOffsetMillis ?? (await loadedQueryOffset(sources.prometheus));
-  const options = { ...request.options, queryOffsetMillis };
+  const options = { ...request.options, queryOffsetMillis, thinningMillis };
   const timing = { ...options, latenessMillis: settings.latenessMillis };
   const present = file.own.map(({ rule }) => rule);
   const expressions = expressionsFor(present, request);
@@ -112,9 +115,14 @@ export async function maintainRules(
         "invalid-input",
         'Cannot add rules to the file: it is JSON, or has its rules in brackets; expected YAML with a "- " before each rule',
       );
+    const edited = file.edited(revisions);
+    const thinned = advice.thinning && reviseThinning(edited, advice.thinning);
     return {
-      text: file.edited(revisions),
-      changes: revisions.map(({ before: _, after: __, ...change }) => change),
+      text: thinned?.text ?? edited,
+      changes: [
+        ...revisions.map(({ before: _, after: __, ...change }) => change),
+        ...(thinned?.changes ?? []),
+      ],
       findings: findingsOf(conflicts, advice),
       warnings: advice.warnings,
     };
@@ -284,14 +292,21 @@ function invalid(written: RulesByNamespace, own: Rules): readonly string[] {
   );
 }
 
-function handWritten(files: readonly RuleFile[], own: readonly CommentedRule[]): RulesByNamespace {
+function handWritten(
+  files: readonly RuleFile[],
+  own: readonly CommentedRule[],
+  ownsThinning: boolean,
+): RulesByNamespace {
   const names = new Set(own.map(({ rule }) => rule.name));
   return new Map(
     files.map(({ namespace, rules }) => {
       const aggregationRules = (rules.aggregationRules ?? []).filter(
         ({ name }) => namespace !== defaultNamespace || !names.has(name),
       );
-      return [namespace, { ...rules, aggregationRules }];
+      return [
+        namespace,
+        { ...rules, aggregationRules, ...(ownsThinning && { thinningRules: [] }) },
+      ];
     }),
   );
 }

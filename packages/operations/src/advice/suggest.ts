@@ -5,6 +5,7 @@ import {
   type Drops,
   findDrops,
   loggedPlace,
+  planThinning,
   rawStream,
   Readers,
   SeriesTable,
@@ -60,6 +61,8 @@ export interface SuggestRequest {
   readonly sources: SeriesSources;
   /** Without `queryOffsetMillis`, that of a Prometheus source counts. */
   readonly options: Omit<SuggestOptions, "latenessMillis" | "scope">;
+  /** The scrape interval to assume if the sources show none. @default samples are not counted */
+  readonly assumedScrapeMillis?: number | undefined;
   /** Whether the result has `drops`. That needs `dropsUnread`. @default false */
   readonly listsDrops?: boolean;
   /** Further rules in force, which the suggestions may replace. */
@@ -243,7 +246,18 @@ export async function suggest(request: SuggestRequest): Promise<Suggestions> {
     { table: savings.results, types, externalLabels, readers, covered: new Map() },
     { ...options, dropsUnread: false, aggregatesUnread: false },
   );
+  const thinning = async (): Promise<NonNullable<Advice["thinning"]>> => {
+    const measured = (await found.cadencesOf(["up"])).get("up") ?? [];
+    const assumed = { job: "", everyMillis: request.assumedScrapeMillis, lateMillis: 0 };
+    const scrapes = measured.some(({ everyMillis }) => everyMillis) ? measured : [assumed];
+    const isThinned = [...request.stored.values()].some(
+      ({ ruleSet }) => (definitionsOf(ruleSet).thinningRules ?? []).length > 0,
+    );
+    const mayThin = !isThinned && settings.passesOriginals && readers.count > 0 && !lacksRules;
+    return planThinning({ ...input, ...advice, scrapes, mayThin }, options);
+  };
   return {
+    ...(request.listsDrops !== true && { thinning: await thinning() }),
     ...(request.listsDrops === true && (await drops())),
     series: count,
     seriesAfter: left(advice),

@@ -17,8 +17,9 @@ const headings: Readonly<Record<LeftAlone["cause"], string>> = {
  * Formats suggested rules as a rule file, with the reasons as comments.
  *
  * @param head - The lines of the comment at the start of the output.
+ * @param more - Further keys of the file, which follow the rules.
  */
-export function formatAdvice(advice: Advice, head: readonly string[]): string {
+export function formatAdvice(advice: Advice, head: readonly string[], more = ""): string {
   const { suggestions, leftAlone, blockers = [], ids = [], costlyReaders = [] } = advice;
   const rules =
     suggestions.length === 0 ? "rules: []\n" : `rules:\n${suggestions.map(ruleText).join("\n")}`;
@@ -34,6 +35,7 @@ export function formatAdvice(advice: Advice, head: readonly string[]): string {
     comment(head),
     "\n",
     rules,
+    more,
     costText(costlyReaders),
     ...blockers.map(blockerText),
     ...ids.map(idText),

@@ -6,6 +6,7 @@ import type { Cadence } from "../expressions/replacement.ts";
 import type { FamilyTypes } from "../family-types.ts";
 import type { Readers } from "./readers.ts";
 import type { SeriesTable } from "./series-table.ts";
+import type { ThinningPlan } from "./thinning.ts";
 
 /** The series, metadata and expressions on which suggestions are based. */
 export interface SuggestInput {
@@ -36,6 +37,8 @@ export interface SuggestOptions {
    * `$__rate_interval`.
    */
   readonly scrapeIntervalMillis: number;
+  /** The interval of the thinning rule. @default a minute, or `intervalMillis` if that is less */
+  readonly thinningMillis?: number | undefined;
   /** The aggregator's default lateness. */
   readonly latenessMillis: number;
   /** Prometheus' `rule_query_offset`. @default 0 */
@@ -94,6 +97,7 @@ export interface LeftAlone {
 export interface Advice {
   readonly suggestions: readonly Suggestion[];
   readonly leftAlone: readonly LeftAlone[];
+  readonly thinning?: ThinningPlan;
   /** The expressions that each prevent a large saving, the largest first. */
   readonly blockers?: readonly Blocker[];
   /** The dashboards, rules and logged queries that cost the most saving, the costliest first. */
