@@ -173,6 +173,13 @@ test("hand-written rules and comments stay, and their faults are reported", asyn
   assert.match(broken.stderr, /hand-written rule "carts_total" breaks a reader: P /);
 });
 
+test("what a hand-written rule records gets no rule, although the receiver has it", async () => {
+  const text =
+    "rules:\n  - { match: orders_total, by: [pod], outputs: [max], record: top, interval: 1m }\n";
+  const world = { series: pods('top{pod="#"}'), panels: ["up"], flags: ["--unread=drop"] };
+  assert.equal((await next(text, world)).stdout, text);
+});
+
 for (const spelling of ["prometheus", "operator", "vmagent", "alloy"]) {
   test(`the drops for ${spelling} follow the readers, before and behind them`, async () => {
     const flags = [`--relabel=${spelling}`];

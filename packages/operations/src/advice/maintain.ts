@@ -32,7 +32,8 @@ import {
   validateRules,
 } from "@quorate/rules";
 import { OperationError } from "../io/operation-error.ts";
-import type { RulesByNamespace } from "../readers/reader-check.ts";
+import { placedRules, type RulesByNamespace } from "../readers/reader-check.ts";
+import { resultTest } from "../readers/supposed-inputs.ts";
 import type { StoredRules } from "../rules/namespaces.ts";
 import { changedRuleSet, emptyRuleSet } from "../rules/planned-change.ts";
 import type { RuleFile } from "../rules/rule-file.ts";
@@ -95,7 +96,10 @@ export async function maintainRules(
     };
   });
   const labelsOf = (names: readonly string[]): ReadonlySet<string> => counter.labelsOf(names);
-  let choices = reviseRules(own, advice.suggestions, labelsOf, options.leastSaving);
+  // A receiver also has what hand-written rules record. No rule gets those series.
+  const isRecorded = resultTest(placedRules(written));
+  const fresh = advice.suggestions.filter(({ names }) => !names.some(isRecorded));
+  let choices = reviseRules(own, fresh, labelsOf, options.leastSaving);
   for (;;) {
     const chosen = choices.map(({ better, needed }) => (better ? [better] : needed));
     const named = withFreeNames(chosen, present, written);
