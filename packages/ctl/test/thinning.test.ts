@@ -63,3 +63,11 @@ test("apply refuses to thin out what a stored reader needs, and explain names th
   assert.match(await explain("gauge"), /thinned to a sample every 1m\n.*matches +thinning rule/);
   assert.match(await explain("counted"), /passed on\n.*almost .* the exception counted/);
 });
+
+test("deleting a rule names the readers of the series that are thinned out from then on", async () => {
+  const rules = [{ name: "own", match: "short_total", interval: "15s" }];
+  const input = JSON.stringify({ rules, thinning: [{ interval: "1m", except: needed.slice(1) }] });
+  await ok("rules apply -f -", { input });
+  const { stderr } = await run("rules delete default own");
+  assert.match(stderr, /short_total has a range of 120s, but needs 180s/);
+});

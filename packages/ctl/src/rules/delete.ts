@@ -21,13 +21,14 @@ export async function deleteRules(
   const present = await store.get(namespace);
   const options = changeOptionsOf(store, changeRequestOf(context, flags), present.ruleSet);
   const before = definitionsOf(present.ruleSet);
-  const { aggregationRules = [], mappingRules, rollupRules } = before;
+  const { aggregationRules = [], mappingRules, rollupRules, thinningRules = [] } = before;
   const stays = ({ name }: { readonly name: string }): boolean =>
     !flags.all && !names.includes(name);
   const after = {
     aggregationRules: aggregationRules.filter(stays),
     mappingRules: mappingRules.filter(stays),
     rollupRules: rollupRules.filter(stays),
+    thinningRules: thinningRules.filter(stays),
   };
   const deleted = aggregationRules.filter((rule) => !stays(rule));
   const differences = diffRules({ aggregationRules: deleted }, { aggregationRules: [] });
