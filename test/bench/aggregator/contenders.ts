@@ -26,7 +26,7 @@ const vmagentRule = {
 };
 const shardSetCount = 4;
 /** vmagent deduplicates by its own clock, so this is shorter than the minute that it stands for. */
-export const dedupMillis = 20_000;
+export const dedupMillis = 16_000;
 
 /** A program that is measured. */
 export interface Contender extends AsyncDisposable {
