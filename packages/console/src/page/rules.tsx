@@ -109,7 +109,11 @@ function History({ place, namespace, version, onChange }: HistoryProps): VNode {
                       <Ago millis={change.atMillis} />
                     </td>
                     <td>
-                      <Ago millis={change.cutoverMillis} />
+                      {isReplaced(change, changes) ? (
+                        "never: replaced before its cut-over"
+                      ) : (
+                        <Ago millis={change.cutoverMillis} />
+                      )}
                     </td>
                     <td>{change.author}</td>
                     <td>
@@ -154,6 +158,15 @@ function History({ place, namespace, version, onChange }: HistoryProps): VNode {
       )}
     </Loaded>
   );
+}
+
+/** Whether later changes of all its rules take effect no later than a change does. */
+function isReplaced(change: Omit<RuleChange, "version">, all: readonly RuleChange[]): boolean {
+  const overtaking = all.filter(
+    (later) => later.atMillis > change.atMillis && later.cutoverMillis <= change.cutoverMillis,
+  );
+  const names = new Set(overtaking.flatMap(({ rules }) => rules.map(({ name }) => name)));
+  return change.rules.length > 0 && change.rules.every(({ name }) => names.has(name));
 }
 
 function Difference(versions: { namespace: string; from: number; to: number }): VNode {

@@ -56,6 +56,7 @@ import type {
   MetricLabels,
   PreviewedRules,
   ReviewedRules,
+  RuleProblem,
   RuleText,
 } from "../api.ts";
 import { listAggregators } from "./aggregators.ts";
@@ -102,6 +103,10 @@ const rollback = z.object({ namespace: z.string(), to: z.int(), ...change });
 type Figures = Omit<Costs, keyof SamplingState>;
 
 const noFigures: Figures = { series: 0, stored: 0, metrics: [], rules: [] };
+const emptyText: RuleProblem = {
+  severity: "error",
+  message: 'The text is empty. To delete all rules, write "rules: []". To get them back, discard.',
+};
 const shownMetrics = 15;
 const shownIds = 20;
 const maxExplainedSeries = 100;
@@ -150,7 +155,9 @@ export class RuleRoutes {
         await this.#sampler.sample(client, { restarts: true });
       }),
       post("/rules/validate", edited, (_visitor, { namespace, text }) =>
-        Promise.resolve(checkNamespaceRules(namespace, text).problems),
+        Promise.resolve(
+          text.trim() === "" ? [emptyText] : checkNamespaceRules(namespace, text).problems,
+        ),
       ),
       post("/rules/explain", explained, (_visitor, body) => this.#explain(body)),
       post("/rules/dry-run", tried, (visitor, body) => this.#try(visitor, body)),
