@@ -79,8 +79,8 @@ export function rateText(all: readonly (readonly [millis: number, value: number]
   if (!isSteady && atMillis - beganMillis < burstGapMillis) return "–";
   // A counter that has missed its bursts has stopped, whatever it counted before.
   const gaps = rises.map(([millis], at) => millis - (rises[at - 1]?.[0] ?? beganMillis));
-  if (!isSteady && atMillis - lastRise > Math.min(burstGapMillis, 2 * Math.max(0, ...gaps)))
-    return "0";
+  const pauseMillis = rises.length > 1 ? 2 * Math.max(...gaps) : Infinity;
+  if (!isSteady && atMillis - lastRise > Math.min(burstGapMillis, pauseMillis)) return "0";
   const [first, ...rest] = isSteady ? rises : all;
   const last = rest.at(-1);
   if (first === undefined || last === undefined) return "–";
