@@ -180,6 +180,13 @@ test("what a hand-written rule records gets no rule, although the receiver has i
   assert.equal((await next(text, world)).stdout, text);
 });
 
+test("a hand-written thinning rule is reported if it breaks a reader", async () => {
+  const text = "rules: []\nthinning:\n  - interval: 1m\n";
+  const world = { series: summed, panels: ["rate(orders_total[1m])"] };
+  assert.match((await next(text, world, 1)).stderr, /thinning rule breaks a reader: in P /);
+  await next(`${text}    except: [orders_total]\n`, world);
+});
+
 for (const spelling of ["prometheus", "operator", "vmagent", "alloy"]) {
   test(`the drops for ${spelling} follow the readers, before and behind them`, async () => {
     const flags = [`--relabel=${spelling}`];

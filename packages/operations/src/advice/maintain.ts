@@ -43,6 +43,7 @@ import { loadedQueryOffset } from "./loaded-rules.ts";
 import { compileFiles } from "./rule-source.ts";
 import { StoredSavings } from "./stored-savings.ts";
 import { suggest, type Suggestions, type SuggestRequest } from "./suggest.ts";
+import { ThinningCheck } from "./thinning-check.ts";
 
 /** The input of {@link maintainRules}. */
 export interface MaintainRequest extends Omit<SuggestRequest, "stored"> {
@@ -127,7 +128,10 @@ export async function maintainRules(
         ...revisions.map(({ before: _, after: __, ...change }) => change),
         ...(thinned?.changes ?? []),
       ],
-      findings: findingsOf(conflicts, advice),
+      findings: [
+        ...findingsOf(conflicts, advice),
+        ...thinningFindings(joined(written, next), expressions, options.scrapeIntervalMillis),
+      ],
       warnings: advice.warnings,
     };
   }
@@ -253,6 +257,18 @@ function findingsOf(conflicts: readonly Conflict[], advice: Suggestions): readon
         "Change it, or name what it must keep with --keep.",
     ),
   ];
+}
+
+function thinningFindings(
+  rules: RulesByNamespace,
+  expressions: readonly PlacedExpression[],
+  scrapeIntervalMillis: number,
+): readonly string[] {
+  const check = ThinningCheck.of(expressions, new Map(), rules, scrapeIntervalMillis);
+  return (check?.withBroken([]) ?? []).map(
+    (reader) =>
+      `The hand-written thinning rule breaks a reader: in ${placeOf(reader)}, ${reader.reasons[0]}.`,
+  );
 }
 
 /** Lets a revised rule keep its name, and gives every other new rule one that is not taken. */
