@@ -61,6 +61,10 @@ test("scrapes of a minute get no thinning", async () => {
   assert.match(stderr, /60 samples a minute become 60\.\n/);
 });
 
+test("a shorter --interval rules thinning out", async () => {
+  assert.equal(exceptionsIn((await suggest(patient, "--interval=30s")).stdout), undefined);
+});
+
 test("a reader that prevents all thinning is named", async () => {
   const { stdout, stderr } = await suggest([...patient, 'rate({__name__=~"[fso].+"}[1m])']);
   assert.equal(exceptionsIn(stdout), undefined);

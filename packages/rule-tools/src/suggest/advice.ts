@@ -37,7 +37,7 @@ export interface SuggestOptions {
    * `$__rate_interval`.
    */
   readonly scrapeIntervalMillis: number;
-  /** The interval of the thinning rule. @default a minute, or `intervalMillis` if that is less */
+  /** The interval of the thinning rule. @default a minute */
   readonly thinningMillis?: number | undefined;
   /** The aggregator's default lateness. */
   readonly latenessMillis: number;

@@ -54,7 +54,7 @@ const minute = 60_000;
 
 export function planThinning(input: ThinningInput, options: SuggestOptions): ThinningPlan {
   const { table, covered, suggestions, scrapes, mayThin } = input;
-  const intervalMillis = options.thinningMillis ?? Math.min(minute, options.intervalMillis);
+  const intervalMillis = options.thinningMillis ?? minute;
   const rates = new Rates(scrapes);
   const all = (series: MetricSeries): number => rates.samplesOf(series, Infinity);
   const surplus = (series: MetricSeries): number =>
@@ -95,7 +95,8 @@ export function planThinning(input: ThinningInput, options: SuggestOptions): Thi
   });
   kept.flat().forEach(take);
   const savedSamples = Math.round(sum([...open.values()], (each) => each));
-  const isProposed = mayThin && savedSamples >= Math.max(1, options.leastSaving);
+  const isAllowed = mayThin && intervalMillis <= options.intervalMillis;
+  const isProposed = isAllowed && savedSamples >= Math.max(1, options.leastSaving);
   if (isProposed) after -= savedSamples;
 
   const except = needs.map(({ selector }) => selector);
