@@ -19,7 +19,7 @@ import { thinningOf } from "./thinning.ts";
 export interface Prediction {
   /** Whether the input series itself passes through to the receivers. */
   readonly isPassedOn: boolean;
-  /** Present if it passes through with only one sample in each interval of this length. */
+  /** The interval to which it is thinned out; absent if it keeps all samples. */
   readonly thinnedMillis?: number | undefined;
   readonly results: readonly PredictedResult[];
   /** The aggregation rules that apply to the input series. Only one of them keeps its name. */

@@ -33,7 +33,7 @@ export interface RuleSet {
   readonly aggregationRules?: readonly AggregationRule[];
   /** The budgets of series, stored like the aggregation rules. Absent if there never were any. */
   readonly budgets?: readonly Rule<BudgetSnapshot>[];
-  /** Stored like the budgets. At most one is not deleted. Absent if there never were any. */
+  /** The thinning rules, of which at most one is not deleted. Absent if there never were any. */
   readonly thinningRules?: readonly Rule<ThinningSnapshot>[];
   /**
    * What a newer M3 or Quorate has stored and this model cannot hold, with its place. Such rules

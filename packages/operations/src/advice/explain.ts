@@ -45,7 +45,7 @@ export interface SeriesExplanation {
   readonly aggregator:
     | {
         readonly isPassedThrough: boolean;
-        /** Present if it passes through with only one sample in each interval of this length. */
+        /** The interval to which it is thinned out; absent if it keeps all samples. */
         readonly thinnedMillis?: number;
         readonly outputs: readonly ExplainedOutput[];
       }

@@ -37,7 +37,7 @@ export class ThinningCheck {
   /** The readers that would not survive the rule's interval, each with the reason. */
   readonly #frail = new Map<Reader, string>();
   readonly #frailByName = new Map<string, readonly Reader[]>();
-  /** Those that select a real series, and whether the change thins out any. */
+  /** The frail readers that select a real series, and whether the change thins out any. */
   readonly #seen = new Map<Reader, boolean>();
 
   /** @returns Undefined if there is no thinning rule after the change. */

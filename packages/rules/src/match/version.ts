@@ -122,7 +122,7 @@ export interface ThinningVersion {
   readonly uuid: string;
   readonly snapshot: ThinningSnapshot;
   readonly selector: SeriesSelector;
-  /** All its exceptions as one selector. */
+  /** The exceptions, as one selector. */
   readonly exceptions: SeriesSelector;
   readonly fromMillis: number;
   readonly untilMillis: number;

@@ -58,7 +58,7 @@ const maxCacheBytes = 32 * 1024 * 1024;
 const key = new Int32Array(maxLabelBytes / 8 + 2);
 const keyBytes = viewOf(key);
 
-/** Valid for one state of the rules. Rules are matched once for all series that they treat alike. */
+/** Matches one state of the rules, once for all series that they treat alike. */
 export class ThinnedSeries {
   readonly #namespaces: ReadonlyMap<string, CompiledRules>;
   readonly #versions: readonly ThinningVersion[];
