@@ -65,7 +65,7 @@ async function play(): Promise<void> {
   await show("requests_total:rollup", 2);
   for (const { version, reason } of await rules.history("default")) tell(`${version}: ${reason}`);
   say(`Another rule has summed carts_open all along. Does the panel ${panel} still say the same?`);
-  await verify(`http://127.0.0.1:${scraperPort}`, storageUrl, inForceMillis);
+  await verify(`http://127.0.0.1:${scraperPort}`, storageUrl, aggregatorUrls, inForceMillis);
   tell("To do this with your own dashboards, see deploy/manual/beside-production.md.");
   say("Done: the shop, Prometheus and the aggregators have run all the time.");
 
@@ -90,7 +90,12 @@ async function play(): Promise<void> {
   }
 }
 
-async function verify(raw: string, aggregated: string, from: number): Promise<void> {
+async function verify(
+  raw: string,
+  aggregated: string,
+  aggregatorUrls: readonly string[],
+  from: number,
+): Promise<void> {
   const expressions = join(directory, "shop.json");
   const panels = [{ title: "Open carts", targets: [{ expr: panel }] }];
   await writeFile(expressions, JSON.stringify({ title: "Shop", panels }));
@@ -102,6 +107,8 @@ async function verify(raw: string, aggregated: string, from: number): Promise<vo
     "rules",
     "verify",
     ...Object.entries(flags).map(([name, value]) => `--${name}=${value}`),
+    // Away from their usual port, aggregators look like stores that may have rules of their own.
+    ...aggregatorUrls.map((url) => `--set-aside=${url}/api/v1/write`),
   ];
   tell(`quoratectl ${words.join(" ")}`);
   // On a busy machine, scrapes fail and the sides may really differ. The demo shows either verdict.
