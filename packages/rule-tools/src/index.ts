@@ -46,7 +46,7 @@ export {
   ownThinningMillis,
   reviseThinning,
 } from "./suggest/thinning-file.ts";
-export { planThinning } from "./suggest/thinning.ts";
+export { planThinning, type ThinningPlan } from "./suggest/thinning.ts";
 export {
   type Allowance,
   compareAlerts,

@@ -125,7 +125,12 @@ export async function maintainRules(
     return {
       text: thinned?.text ?? edited,
       changes: [
-        ...revisions.map(({ before: _, after: __, ...change }) => change),
+        ...revisions.map(({ action, name, reason, savedSeries }) => ({
+          action,
+          name,
+          reason,
+          savedSeries,
+        })),
         ...(thinned?.changes ?? []),
       ],
       findings: [

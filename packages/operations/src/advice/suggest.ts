@@ -12,6 +12,7 @@ import {
   type Stream,
   type SuggestOptions,
   suggestRules,
+  type ThinningPlan,
 } from "@quorate/rule-tools";
 import { allRules, definitionsOf, type Metric } from "@quorate/rules";
 import { OperationError } from "../io/operation-error.ts";
@@ -89,6 +90,7 @@ export interface Suggestions extends Advice {
   readonly drops?: Drops;
   /** The number of series of each metric. It comes with `drops`. */
   readonly counts?: ReadonlyMap<string, number>;
+  readonly thinning?: ThinningPlan;
   /** The stored rules that would save more without further labels. */
   readonly openSavings: readonly OpenSaving[];
   /** How many expressions the rules were checked against. */
@@ -246,7 +248,7 @@ export async function suggest(request: SuggestRequest): Promise<Suggestions> {
     { table: savings.results, types, externalLabels, readers, covered: new Map() },
     { ...options, dropsUnread: false, aggregatesUnread: false },
   );
-  const thinning = async (): Promise<NonNullable<Advice["thinning"]>> => {
+  const thinning = async (): Promise<ThinningPlan> => {
     const measured = (await found.cadencesOf(["up"])).get("up") ?? [];
     const assumed = { job: "", everyMillis: request.assumedScrapeMillis, lateMillis: 0 };
     const scrapes = measured.some(({ everyMillis }) => everyMillis) ? measured : [assumed];

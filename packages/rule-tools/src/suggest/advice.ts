@@ -6,7 +6,6 @@ import type { Cadence } from "../expressions/replacement.ts";
 import type { FamilyTypes } from "../family-types.ts";
 import type { Readers } from "./readers.ts";
 import type { SeriesTable } from "./series-table.ts";
-import type { ThinningPlan } from "./thinning.ts";
 
 /** The series, metadata and expressions on which suggestions are based. */
 export interface SuggestInput {
@@ -97,7 +96,6 @@ export interface LeftAlone {
 export interface Advice {
   readonly suggestions: readonly Suggestion[];
   readonly leftAlone: readonly LeftAlone[];
-  readonly thinning?: ThinningPlan;
   /** The expressions that each prevent a large saving, the largest first. */
   readonly blockers?: readonly Blocker[];
   /** The dashboards, rules and logged queries that cost the most saving, the costliest first. */

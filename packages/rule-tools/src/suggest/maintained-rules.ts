@@ -46,7 +46,7 @@ export class MaintainedRules {
   readonly own: CommentedRule[] = [];
   readonly #file: FileLines;
   readonly #items = new Map<string, Item>();
-  /** Undefined if the rules are not written one below the other, as in JSON. */
+  /** The place for further rules; undefined if they are in brackets, as in JSON. */
   #end: ListEnd | undefined;
   /** The line `rules:` of each list, with the names of its rules. */
   readonly #lists: { readonly line: number; readonly names: readonly string[] }[] = [];

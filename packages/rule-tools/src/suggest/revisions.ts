@@ -21,7 +21,7 @@ export interface Change {
   /** The name of the rule, or the dropped metrics. */
   readonly name: string;
   readonly reason: string;
-  /** Negative if the change costs series. Absent if the series that were read do not show it. */
+  /** The saving, negative for a cost; absent if the series that were read do not show it. */
   readonly savedSeries?: number | undefined;
   /** The samples a minute, for a rule that saves no series. */
   readonly savedSamples?: number | undefined;
@@ -35,7 +35,7 @@ export interface OwnRule extends CommentedRule {
   readonly yield: RuleYield;
   /** What has to become of the rule because it breaks readers; absent if it breaks none. */
   readonly mend?: {
-    /** Absent if the rule has to go. */
+    /** The mended rule; absent if it has to go. */
     readonly rule?: AggregationDefinition | undefined;
     readonly yield?: RuleYield | undefined;
     readonly reason: string;

@@ -6,7 +6,7 @@ export class RuleYield {
   /** The number of series that the rule replaces or drops. */
   series = 0;
   readonly #results = new Set<string>();
-  /** Up to two of the combinations of values that the rule takes from series. */
+  /** The first two combinations of values that the rule takes from series. */
   readonly #taken = new Set<string>();
   readonly #rule: Pick<AggregationDefinition, "aggregate" | "tags">;
 
