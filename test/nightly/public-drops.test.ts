@@ -1,12 +1,12 @@
 /**
- * `quoratectl rules suggest --relabel` beside hundreds of public dashboards and alerts. Those belong
- * to others, so variables name their folders:
+ * `quoratectl rules suggest --relabel` beside hundreds of public dashboards and alerts. Those
+ * belong to others, so variables name their folders:
  *
  * - `PUBLIC_MIXINS`: `assets` of github.com/monitoring-mixins/website.
  * - `PUBLIC_ALERTS`: `dist/rules` of github.com/samber/awesome-prometheus-alerts.
  *
- * The metrics that they read are listed without our parser: each identifier of an `expr` that stands
- * outside strings, braces and lists of labels counts as one.
+ * The metrics that they read are listed without our parser: each identifier of an `expr` that
+ * stands outside strings, braces and lists of labels counts as one.
  */
 import assert from "node:assert/strict";
 import { globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";

@@ -72,7 +72,7 @@ export function withSetAside(
   });
 }
 
-/** Leaves out the problems of the files that are set aside. Each begins with `file:` or `file:line:`. */
+/** Leaves out the problems of the files that are set aside. Each begins with its file. */
 export function withoutSetAside(
   problems: readonly string[],
   names: readonly string[],

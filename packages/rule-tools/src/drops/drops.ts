@@ -1,6 +1,6 @@
 /**
- * Picks the suggested drops that a sender can make by itself: those of whole metrics. For each other
- * metric, it says what keeps it.
+ * Picks the suggested drops that a sender can make by itself: those of whole metrics. For each
+ * other metric, it says what keeps it.
  *
  * Nobody reviews hundreds of names, so a selector without a metric's name and a query that was
  * logged once keep what they can select.
@@ -12,16 +12,11 @@ import { namesOf } from "../expressions/uses.ts";
 import { mentions, wordsOf } from "../expressions/words.ts";
 import type { Advice } from "../suggest/advice.ts";
 import { healthMetric, prometheusMetric } from "../suggest/family-rule.ts";
-import type { Reader, Readers } from "../suggest/readers.ts";
-import type { SeriesTable } from "../suggest/series-table.ts";
-import { Listings, selectedBy } from "./listings.ts";
-import { type Claim, costsOf, type Keeper } from "./keepers.ts";
+import type { Reader } from "../suggest/readers.ts";
+import { type Claim, costsOf, type Counted, type Keeper } from "./keepers.ts";
+import { type DropInput, Listings, selectedBy } from "./listings.ts";
 
-/** A metric or a reason, with a number of series. */
-export interface Counted {
-  readonly name: string;
-  readonly series: number;
-}
+export type { Counted };
 
 /** The metrics that no reader can need, and what keeps the others. */
 export interface Drops {
@@ -31,17 +26,6 @@ export interface Drops {
   readonly keptFor: readonly Keeper[];
   /** The reasons why metrics stay that no reader keeps. */
   readonly keptOtherwise: readonly Counted[];
-}
-
-/** The series and readers on which some advice was based. */
-export interface DropInput {
-  readonly table: SeriesTable;
-  readonly readers: Readers;
-  /**
-   * Whether the table shows a label's values as the receiver gets them. An external label is not
-   * shown. If series are missing, no label is, not even `__name__`.
-   */
-  readonly knowsLabel: (label: string) => boolean;
 }
 
 const aboutTargets = "they say whether targets and alerts work";

@@ -5,7 +5,12 @@
 import type { PlacedExpression } from "../expressions/find-expressions.ts";
 import { readerNameOf } from "../expressions/policy.ts";
 import { placeOf, type Readers } from "../suggest/readers.ts";
-import type { Counted } from "./drops.ts";
+
+/** A metric or a reason, with a number of series. */
+export interface Counted {
+  readonly name: string;
+  readonly series: number;
+}
 
 /** An expression that keeps a metric. */
 export interface Claim {
@@ -26,7 +31,7 @@ export interface Keeper {
   readonly seriesAlone: number;
   /** Whether it spells out the names of all those metrics. */
   readonly isByName: boolean;
-  /** Those metrics, the largest first. */
+  /** The names of those metrics, the largest first. */
   readonly metrics: readonly string[];
 }
 

@@ -5,8 +5,19 @@
 import { admitsName, type Use } from "../expressions/uses.ts";
 import { nameLabel } from "../labels.ts";
 import type { MetricSeries } from "../suggest/metric-series.ts";
-import type { Reader } from "../suggest/readers.ts";
-import type { DropInput } from "./drops.ts";
+import type { Reader, Readers } from "../suggest/readers.ts";
+import type { SeriesTable } from "../suggest/series-table.ts";
+
+/** The series and readers on which some advice was based. */
+export interface DropInput {
+  readonly table: SeriesTable;
+  readonly readers: Readers;
+  /**
+   * Whether the table shows a label's values as the receiver gets them. An external label is not
+   * shown. If series are missing, no label is, not even `__name__`.
+   */
+  readonly knowsLabel: (label: string) => boolean;
+}
 
 /** The values that each such selector finds in the metrics that stay. */
 export class Listings {

@@ -69,8 +69,8 @@ export function replaceVariables(
 }
 
 /**
- * Replaces each Grafana variable with its value, if `valueOf` returns one. Strings stay as they are,
- * except those that give a metric's name.
+ * Replaces each Grafana variable with its value, if `valueOf` returns one. Strings stay as they
+ * are, except those that give a metric's name.
  */
 export function substituteVariables(
   expression: string,
