@@ -73,7 +73,7 @@ export function SampleFlow(props: {
         </Step>
         <Step
           name="Aggregation"
-          tone={lagSeconds >= noticedSeconds ? "warn" : "good"}
+          tone={lagSeconds >= noticedSeconds || windowsWaitFor ? "warn" : "good"}
           value={rateOf(`${url} ingested`)}
         >
           <p>
