@@ -289,7 +289,10 @@ describe("the page Savings", () => {
     await page.getByLabel("Price; 0").fill("8");
     await button("Save").click();
     await see("$0.94");
+    await page.getByLabel("Scrape interval").fill("10");
+    await page.getByLabel("Scrape interval").blur();
     await page.reload();
+    assert.equal(await page.getByLabel("Scrape interval").inputValue(), "10");
     await see("max without (instance, pod) (queue_length) > 9");
     await see("would save a further 80 series, or $0.64 a month");
     await button("Suggest dropping them").click();
@@ -362,6 +365,12 @@ describe("the page Savings", () => {
       const results = await (await fetch(`${aggregator}/results`, { headers })).text();
       return results.includes('requests_total{code="500",job="shop"}') || undefined;
     });
+    await see(/sent in their place 3$/, page.getByLabel("The saving over time"));
+    await see("Aggregation saves 117 series now");
+    await viewer.goto(`${origin}/console/#/rules?view=aggregators`);
+    await see("120 series become 3", viewer);
+    await viewer.goBack();
+    await see(conflict, viewer);
   });
 
   test("one click mends the rule, and the change is audited", async () => {

@@ -28,6 +28,7 @@ import { Conflicts, ReadersForm, useReaders } from "./readers.tsx";
 import { post } from "./requests.ts";
 import { Advice } from "./rule-advice.tsx";
 import { Applied, type Stored } from "./rule-results.tsx";
+import { LostSavings, SavingHistory, useSavings } from "./saving-history.tsx";
 import { SeriesHistory } from "./series-history.tsx";
 
 export const costsUrl = "rules/costs?metrics=none";
@@ -38,7 +39,8 @@ export function SavingsPage(): VNode {
   const active = counts.error ? undefined : counts.data?.series;
   const namespaces = useLive<readonly NamespaceSummary[]>("rules");
   const known = useLive<ReadersView>("rules/readers", { pauseMillis: 3_000, isScan: true });
-  const [readers, setReaders] = useReaders();
+  const savings = useSavings();
+  const [readers, setReaders] = useReaders(known.data?.timing);
   const [proposal, setProposal] = useState<Proposal | undefined>(undefined);
   const [applied, setApplied] = useState<Stored | undefined>(undefined);
   const listening = useAction();
@@ -74,6 +76,7 @@ export function SavingsPage(): VNode {
       <Failure of={listening} />
       {applied && <Applied applied={applied} />}
       {costs && costs.series > 0 && <Totals costs={costs} active={active} price={price} />}
+      <LostSavings savings={savings} />
       <Conflicts conflicts={conflicts.filter(({ isPartial }) => !isPartial)} {...mending} />
       {partial.length > 0 && (
         <details>
@@ -112,6 +115,7 @@ export function SavingsPage(): VNode {
         onChange={setReaders}
       />
       <SetAsideReaders setAside={setAside} {...changing} />
+      <SavingHistory savings={savings} />
       <SeriesHistory onReview={setProposal} />
       <StoredRules rules={costs?.rules ?? []} />
       {proposal && (
@@ -166,7 +170,8 @@ export function SavingsFigure(props: {
  * remain. Only the series of the sample are known to be saved.
  */
 function totalsOf(costs: Costs, active: number | undefined): Pick<Costs, "series" | "stored"> {
-  const series = active || costs.series;
+  // Right after a start, the live count may not have the series that the sample is listing.
+  const series = active || (costs.isListening ? costs.series : (active ?? costs.series));
   const saved = (costs.series - costs.stored) * Math.min(1, series / costs.series);
   return { series, stored: Math.round(series - saved) };
 }
@@ -271,7 +276,7 @@ function Totals({
       <Figure name="series in">{numberText(series)}</Figure>
       <Figure name={`series out${start}`}>{numberText(stored)}</Figure>
       <Figure name={`${stored > series ? "more" : "fewer"} series${start}`} tone={tone}>
-        {Math.round((100 * difference) / series)} %
+        {Math.round((100 * difference) / Math.max(1, series))} %
       </Figure>
       {price && (
         <Figure name={`${stored > series ? "more" : "saved"} a month${start}`} tone={tone}>
