@@ -19,11 +19,7 @@ const headings: Readonly<Record<LeftAlone["cause"], string>> = {
  * @param head - The lines of the comment at the start of the output.
  * @param more - Further keys of the file, which follow the rules.
  */
-export function formatAdvice(
-  advice: Advice & { readonly thinning?: ThinningPlan },
-  head: readonly string[],
-  more = "",
-): string {
+export function formatAdvice(advice: Advice, head: readonly string[], more = ""): string {
   const { suggestions, leftAlone, blockers = [], ids = [], costlyReaders = [] } = advice;
   const rules =
     suggestions.length === 0 ? "rules: []\n" : `rules:\n${suggestions.map(ruleText).join("\n")}`;
