@@ -40,7 +40,7 @@ export const verdicts = {
   repeated: 1,
   /** Newer samples of its series have been sent by now, so most receivers will reject it. */
   old: 2,
-  /** Its series is thinned out, and another sample of its interval has been sent. */
+  /** The sample is thinned out, since another one of its interval has been sent. */
   thinned: 3,
 } as const;
 
