@@ -125,7 +125,7 @@ test("a drop answers to the store's rules, and is not proved without them", asyn
   for (const [given, verdict] of cases) {
     const { verdicts, warnings } = await verify(given);
     assert.equal(verdicts["idle_threads"], verdict, JSON.stringify(given));
-    if (verdict === "unproved") assert.match(`${warnings[0]}`, /--receiver.*--set-aside http/);
+    if (verdict === "unproved") assert.match(`${warnings[0]}`, /not read.*--set-aside http/);
   }
 });
 
