@@ -87,7 +87,11 @@ async function environmentOf(program: string): Promise<Readonly<Record<string, s
   // Otherwise multi-user.target waits for it, and so for the store.
   assert.ok(unit.includes("DefaultDependencies=no") && unit.includes("Conflicts=shutdown.target"));
   assert.ok(unit.includes(`EnvironmentFile=/etc/quorate/${program}.env`));
-  const lines = read(`deploy/${program}.env`).matchAll(/^(\w+)=(.*)$/gm);
+  return variablesIn(read(`deploy/${program}.env`));
+}
+
+function variablesIn(text: string): Readonly<Record<string, string>> {
+  const lines = text.matchAll(/^(\w+)=(.*)$/gm);
   return Object.fromEntries([...lines].map(([, name = "", value = ""]) => [name, value]));
 }
 
@@ -169,6 +173,32 @@ test("members, aggregators and agents tell systemd when they serve, with the sys
       /^listening\nSTATUS=Waiting for .+\nREADY=1 STATUS=Serving.*\nSTOPPING=1 STATUS=Stopping\n$/,
     );
   }
+});
+
+test("the unit runs one aggregator with one file, with the system calls that it allows", async () => {
+  const scratch = mkdtempSync(join(tmpdir(), "quorate-deploy-"));
+  after(() => rmSync(scratch, { recursive: true }));
+  const [port] = await freePorts(1);
+  const settings = read("deploy/aggregator-alone.env")
+    .replaceAll(/\/etc\/quorate|\/var\/lib\/quorate-aggregator/g, scratch)
+    .replace(/(?<=LISTEN_URL=).*/, `http://127.0.0.1:${port}`)
+    .replace(/(?<=REMOTE_WRITE_URL=).*/, "none");
+  const rules = join(scratch, "rules.yaml");
+  writeFileSync(rules, "rules: []");
+  const path = join(scratch, "notify.socket");
+  const script = join(root, "test/interop/python/notify-socket.py");
+  await using socket = new ChildProgram("/usr/bin/python3", [script, path], patient);
+  await socket.output(/listening/);
+  const [python, ...words] = await limitedTo("quorate-aggregator.service");
+  words.push(process.execPath, join(root, "packages/aggregator/bin/quorate-aggregator.js"));
+  const environment = { ...variablesIn(settings), NOTIFY_SOCKET: path };
+  await using program = new ChildProgram(python, words, { ...patient, environment });
+  await socket.output(/READY=1/);
+  writeFileSync(rules, read("examples/rules/without-pods.yaml"));
+  await program.errorOutput(/Applied the rules file.*"changes":\["/);
+  program.signal("SIGTERM");
+  const { code, stderr } = await program.end();
+  assert.equal(code, 0, stderr);
 });
 
 /** Begins a command whose program ends at any other system call. */
