@@ -38,7 +38,8 @@ function readYaml(text: string): PastedDrops | undefined {
   const entries: PastedEntry[] = [];
   for (const step of steps.items) {
     if (!isMap(step)) return undefined;
-    const { [source]: labels, ...fields } = step.toJS(document) as Record<string, unknown>;
+    const plain: Record<string, unknown> = step.toJS(document);
+    const { [source]: labels, ...fields } = plain;
     // Rules of stream aggregation and of Adaptive Metrics are bare lists too.
     const isStep = labels !== undefined || "action" in fields || "target_label" in fields;
     if (!isStep && keyed === undefined) return undefined;

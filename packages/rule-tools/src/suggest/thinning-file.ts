@@ -140,7 +140,7 @@ function ownPlace(text: string): Place | undefined {
     const [first] = pair.value.items;
     if (!isMap(first)) continue;
     const start = text.indexOf("\n", pair.key.range[1]) + 1;
-    const [body = 0, last = 0] = first.range ?? [];
+    const [body, last] = first.range;
     const above = text.slice(start, body).split("\n");
     if (!above.some((line) => ownMark.test(line))) continue;
     const end = text.indexOf("\n", last - 1) + 1 || text.length;
