@@ -19,7 +19,8 @@ import { type SampleRates, sampleRatesOf } from "./proof/samples.ts";
 import { type ServerDifference, serverDifferencesOf } from "./proof/server-differences.ts";
 import { shareOf } from "./proof/share.ts";
 import { Sizer } from "./proof/sizer.ts";
-import { type Subject, subjectsOfMetrics, subjectsOfRules } from "./proof/subjects.ts";
+import type { Subject } from "./proof/subject.ts";
+import { subjectsOfMetrics, subjectsOfRules } from "./proof/subjects.ts";
 import {
   culpritsOf,
   reads,

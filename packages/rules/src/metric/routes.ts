@@ -15,7 +15,7 @@ const ulid = "[0-7][0-9A-Za-z]{25}";
  * from a long word, as in `payment_authorizations`: the patterns of PromQL cannot look ahead.
  */
 const randomId = "[a-z_]+_[a-z]{0,3}[0-9A-Z][0-9A-Za-z]{10,}";
-/** It has no inner groups, so that the check of readers can make up a path that matches it. */
+/** The pattern has no inner groups, so that the check of readers can make up a path for it. */
 const idPattern = `(?:[0-9]+|${prefix}[0-9]{5,}|${prefix}[0-9a-fA-F-]{16,}|${ulid}|${randomId}|${placeholder})`;
 const idSegments = new RegExp(`(?<=/)${idPattern}(?=/|$)`, "g");
 

@@ -9,7 +9,7 @@ import {
   selectorOfNames,
   type Servers,
 } from "./census.ts";
-import type { Subject } from "./subjects.ts";
+import type { Subject } from "./subject.ts";
 
 /** A metric that differs between the servers for another reason than the rules. */
 export interface ServerDifference extends Counts {

@@ -30,29 +30,8 @@ import {
 } from "./census.ts";
 import type { Reader } from "./readers.ts";
 import type { SampleRates } from "./samples.ts";
+import type { Subject } from "./subject.ts";
 import { subjectOfThinning } from "./thinning.ts";
-
-/** A rule, or a metric in the place of the rules that have changed it. */
-export interface Subject {
-  readonly name: string;
-  /** The metrics of its inputs and of its results. */
-  readonly metrics: ReadonlySet<string>;
-  /** The number of its input series, and what is stored in their place. */
-  readonly before: number;
-  readonly after: number;
-  /** Its samples a minute on each server, if it saves those and no series. */
-  readonly samples?: Counts;
-  /** Whether it is known to leave every series, so that it explains no missing one. */
-  readonly keepsSeries?: boolean;
-  /** Whether a selector can read one of its input series or results. */
-  selects(use: Use): boolean;
-  /** Why the aggregated side does not seem to run it; undefined if it does. */
-  readonly whyNotInForce: string | undefined;
-  /** Why it breaks a reader, whatever today's data show; undefined if it is not known to. */
-  whyBroken(reader: Reader): string | undefined;
-  /** Whether a reader that it is not known to break is known to be safe. */
-  isAnalyzed(reader: Reader): boolean;
-}
 
 /** The input of {@link subjectsOfRules}. */
 interface RulesRequest {
@@ -70,7 +49,7 @@ interface Reach {
   readonly metrics: Set<string>;
   /** The labels that its results keep of their inputs, by the results' metric. */
   readonly labels: Map<string, Set<string>>;
-  /** Its results, by their ids. */
+  /** The results, by their ids. */
   readonly results: Map<string, Metric>;
   /** The input series that are stored as well. */
   kept: number;

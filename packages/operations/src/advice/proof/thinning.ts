@@ -9,7 +9,7 @@ import {
 import { type LabelMatcher, parseSelector, type ThinningDefinition } from "@quorate/rules";
 import { type Census, isChanged, sumOf } from "./census.ts";
 import type { SampleRates } from "./samples.ts";
-import type { Subject } from "./subjects.ts";
+import type { Subject } from "./subject.ts";
 
 /** The input of {@link subjectOfThinning}. */
 interface ThinningRequest {

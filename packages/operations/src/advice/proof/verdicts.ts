@@ -7,7 +7,7 @@
  */
 import type { Outcome } from "./judge.ts";
 import { type Reader, readersThrough } from "./readers.ts";
-import type { Subject } from "./subjects.ts";
+import type { Subject } from "./subject.ts";
 
 /** What one reader says of a rule. */
 export interface Evidence {
@@ -25,7 +25,7 @@ export interface Evidence {
 /** What became of one rule. */
 export interface VerifiedRule extends Pick<Subject, "name" | "before" | "after"> {
   readonly verdict: "proved" | "harmful" | "unproved";
-  /** Its samples a minute, if it saves those and no series. */
+  /** The samples a minute, if it saves those and no series. */
   readonly samples?: Record<"before" | "after", number>;
   /** Why it is unproved, if not for one of its readers. */
   readonly reason?: string;
