@@ -17,6 +17,10 @@ export interface FormProps {
 
 type Field = HTMLInputElement | HTMLTextAreaElement | HTMLSelectElement;
 
+function isField(target: EventTarget | null): target is Field {
+  return target instanceof Element && target.matches("input, textarea, select");
+}
+
 /** The text of each field that the user has changed, or whether it is checked. */
 const useDraft = draftHook<Readonly<Record<string, string | boolean>>>(
   (name) => `the form "${name}"`,
@@ -45,7 +49,7 @@ export function Form({ name = "", action, onSubmit, children }: FormProps): VNod
     <form
       ref={form}
       class="stack"
-      onInput={(event) => keep(event.target as Field)}
+      onInput={(event) => isField(event.target) && keep(event.target)}
       onReset={() => setDraft(undefined)}
       onSubmit={(event) => {
         event.preventDefault();

@@ -6,7 +6,6 @@ import {
   flattenReport,
   readOverview,
 } from "@quorate/operations";
-import type { AggregatorView } from "../api.ts";
 
 /** An instance that has left the election has probably gone, so the page does not wait long. */
 const absentMillis = 2_000;
@@ -18,7 +17,7 @@ const absentMillis = 2_000;
 export async function listAggregators(
   client: Client,
   options: Parameters<typeof readOverview>[1],
-): Promise<readonly AggregatorView[]> {
+): Promise<readonly ReturnType<typeof flattenReport>[]> {
   const asking = { ...options, store: () => Promise.resolve({ client }) };
   const found = await findInstances(client);
   const absent = (await findRecentInstances(client, found.prefix)).filter(
@@ -31,6 +30,11 @@ export async function listAggregators(
   const asked = overviews.flatMap(({ instances }) => instances.map(flattenReport));
   const unknown = found.placedIds
     .filter((id) => !asked.some((each) => each.id === id))
-    .map((id) => ({ id, url: "", error: "It is in the placement, but does not run" }));
-  return [...(asked as readonly AggregatorView[]), ...unknown];
+    .map((id) => ({
+      id,
+      url: "",
+      shardSet: undefined,
+      error: "It is in the placement, but does not run",
+    }));
+  return [...asked, ...unknown];
 }
