@@ -56,6 +56,11 @@ test("a step that somebody has written has names only if it drops a list of them
 });
 
 test("files of rules are no drops", () => {
-  for (const text of ["", "rules: [] # write_relabel_config { }", "- { match: a, interval: 1m }", "rules: ["])
+  for (const text of [
+    "",
+    "rules: [] # write_relabel_config { }",
+    "- { match: a, interval: 1m }",
+    "rules: [",
+  ])
     assert.equal(readPastedDrops(text), undefined, text);
 });
