@@ -87,3 +87,10 @@ export function rateText(all: readonly (readonly [millis: number, value: number]
   const rate = (1_000 * (last[1] - first[1])) / (last[0] - first[0]);
   return numberText(Number(rate.toPrecision(2)));
 }
+
+/** Says how a series passes through an aggregator, given the interval to which it is thinned out. */
+export function passedText(thinnedMillis: number | undefined): string {
+  const passed = "passed through, with --originals send";
+  if (thinnedMillis === undefined) return passed;
+  return `${passed}, and thinned to a sample every ${thinnedMillis / 1_000} s`;
+}

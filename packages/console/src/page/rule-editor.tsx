@@ -212,7 +212,7 @@ function Trial({ namespace, text, version }: Edited & { version: number }): VNod
         text,
         series,
         dashboards: await Promise.all(read),
-        queryOffsetSeconds: Number(offset),
+        ...(offset !== "" && { queryOffsetSeconds: Number(offset) }),
       });
     });
   return (

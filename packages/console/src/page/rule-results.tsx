@@ -7,7 +7,7 @@ import type {
   NamespaceSummary,
   SeriesExplanation,
 } from "../api.ts";
-import { counted, numberText } from "./format.ts";
+import { counted, numberText, passedText } from "./format.ts";
 import { useLive } from "./live.ts";
 import { Ago, Badge, Figure, Notice, Table } from "./parts.tsx";
 
@@ -143,7 +143,7 @@ export function Explanation({ explanation }: { explanation: SeriesExplanation })
   const { id, namespace, aggregator, m3, rules } = explanation;
   const isKept = aggregator?.isPassedThrough ?? !m3.match.dropped;
   const kept = aggregator
-    ? "passed through, with --originals send"
+    ? passedText(aggregator.thinnedMillis)
     : `stored: ${m3.pipelines.join("; ")}`;
   const outputs =
     aggregator?.outputs ?? m3.rollups.map((each) => ({ id: each.id, meaning: each.pipeline }));

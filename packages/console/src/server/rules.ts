@@ -82,8 +82,8 @@ const edited = z.object({ namespace: z.string().min(1), text: z.string() });
 const change = { version: z.int().min(0), reason: z.string() };
 const explained = edited.extend({ series: z.string() });
 const seconds = {
-  queryOffsetSeconds: z.int().min(0).max(86_400).default(0),
-  scrapeIntervalSeconds: z.int().min(1).max(86_400).default(15),
+  queryOffsetSeconds: z.int().min(0).max(86_400).optional(),
+  scrapeIntervalSeconds: z.int().min(1).max(86_400).optional(),
 };
 const readers = z.object({
   dashboards: z.array(z.object({ name: z.string(), text: z.string() })).max(200),
@@ -107,6 +107,7 @@ const emptyText: RuleProblem = {
   severity: "error",
   message: 'The text is empty. To delete all rules, write "rules: []". To get them back, discard.',
 };
+const defaultScrapeSeconds = 15;
 const shownMetrics = 15;
 const shownIds = 20;
 const maxExplainedSeries = 100;
@@ -175,7 +176,7 @@ export class RuleRoutes {
             ...(await this.#change(visitor, reason)),
             prune: true,
             ifVersion: version,
-            timing: timingOf(stated),
+            timing: await timingOf(visitor, stated),
           };
           const result = await applyFile(storeOf(visitor), fileOf(namespace, text), options);
           // Later checks must judge the readers as this one did.
@@ -300,7 +301,7 @@ export class RuleRoutes {
     const found = await expressionsOf(visitor, body.dashboards);
     const known = await findReaders(found);
     const isBlind = known.readers.count === 0;
-    const scrapeIntervalMillis = 1_000 * body.scrapeIntervalSeconds;
+    const scrapeIntervalMillis = 1_000 * (body.scrapeIntervalSeconds ?? defaultScrapeSeconds);
     const advice = await suggest({
       readers: found === undefined ? { ...known, warnings: [] } : known,
       stored: await readStoredRules(storeOf(visitor)),
@@ -309,7 +310,7 @@ export class RuleRoutes {
       options: {
         intervalMillis: Math.max(60_000, scrapeIntervalMillis),
         scrapeIntervalMillis,
-        queryOffsetMillis: 1_000 * body.queryOffsetSeconds,
+        queryOffsetMillis: 1_000 * (body.queryOffsetSeconds ?? 0),
         keptLabels: ["job"],
         leastSaving: 10,
         aggregatesUnread: isBlind || body.unread === "aggregate",
@@ -328,7 +329,7 @@ export class RuleRoutes {
       visitor,
       { namespace: adviceNamespace, text },
       version,
-      timingOf(body),
+      await timingOf(visitor, body),
     );
     const dryRun = await this.#try(visitor, {
       ...body,
@@ -359,7 +360,7 @@ export class RuleRoutes {
       files,
       prune: true,
       expressions: await expressionsOf(visitor, body.dashboards),
-      ...timingOf(body),
+      ...(await timingOf(visitor, body)),
     });
     const gap =
       sample?.state.isListening === true
@@ -429,12 +430,19 @@ function fileOf(namespace: string, text: string): RuleFile {
   return withAllKinds(parseNamespaceRules(namespace, text));
 }
 
-/** The settings that the visitor has changed. For the others, the stored ones count. */
-function timingOf(stated: Record<keyof typeof seconds, number>): ReaderTiming {
+/** The settings that differ from those with which the page begins. For the others, the stored ones count. */
+async function timingOf(
+  { client }: Visitor,
+  stated: Pick<z.infer<typeof readers>, keyof typeof seconds>,
+): Promise<ReaderTiming> {
+  const { timing = {} } = (await loadReaders(client).catch(ignoreDenial)) ?? {};
+  const { scrapeIntervalMillis = 1_000 * defaultScrapeSeconds, queryOffsetMillis = 0 } = timing;
   const { scrapeIntervalSeconds: scrape, queryOffsetSeconds: offset } = stated;
+  const differs = (given: number | undefined, millis: number): given is number =>
+    given !== undefined && given !== Math.ceil(millis / 1_000);
   return {
-    ...(scrape !== 15 && { scrapeIntervalMillis: 1_000 * scrape }),
-    ...(offset !== 0 && { queryOffsetMillis: 1_000 * offset }),
+    ...(differs(scrape, scrapeIntervalMillis) && { scrapeIntervalMillis: 1_000 * scrape }),
+    ...(differs(offset, queryOffsetMillis) && { queryOffsetMillis: 1_000 * offset }),
   };
 }
 

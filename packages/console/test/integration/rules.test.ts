@@ -87,3 +87,28 @@ test("the scrape interval with which a change was applied counts for later chang
   assert.match(await apply(text("pod"), 0, { scrapeIntervalSeconds: 60 }), /^200/);
   assert.match(await apply(text("node"), 2), /^200/);
 });
+
+test("the usual settings replace stored ones, but are not stored in place of none", async (context) => {
+  const { client, apply } = await start(context);
+  let version = 0;
+  const storedAfter = async (scrapeIntervalSeconds: number, queryOffsetSeconds: number) => {
+    const stated = { scrapeIntervalSeconds, queryOffsetSeconds };
+    const reply = await apply(
+      "rules: [{ match: a_total, without: [pod], interval: 1m }]",
+      version,
+      stated,
+    );
+    assert.match(reply, /^200/);
+    ({ version } = await new RuleStore(client).get("default"));
+    return (await loadReaders(client)).timing;
+  };
+  assert.deepEqual(await storedAfter(15, 0), {});
+  assert.deepEqual(await storedAfter(60, 35), {
+    scrapeIntervalMillis: 60_000,
+    queryOffsetMillis: 35_000,
+  });
+  assert.deepEqual(await storedAfter(15, 0), {
+    scrapeIntervalMillis: 15_000,
+    queryOffsetMillis: 0,
+  });
+});
