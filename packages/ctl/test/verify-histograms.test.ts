@@ -8,7 +8,11 @@ import type { Verification } from "@quorate/operations";
 import { quoratectl } from "./host.ts";
 
 /** The raw side has `up` and the native histogram `x`. The store has a rule with the query. */
-async function verify(query: string, stored: readonly string[]): Promise<Verification> {
+async function verify(
+  query: string,
+  stored: readonly string[],
+  ...flags: readonly string[]
+): Promise<Verification> {
   await using server = createServer(({ url = "" }, response) => {
     const { pathname, searchParams } = new URL(url, "http://127.0.0.1");
     const isRaw = pathname.startsWith("/raw");
@@ -28,7 +32,7 @@ async function verify(query: string, stored: readonly string[]): Promise<Verific
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   const servers = [`--raw=${url}/raw`, `--aggregated=${url}/store`];
   const { stdout, stderr } = await quoratectl(
-    ["rules", "verify", ...servers, "--rate=9999", "--output=json"],
+    ["rules", "verify", ...servers, "--rate=9999", "--output=json", ...flags],
     { nowMillis: 3_600_000 },
   );
   assert.notEqual(stdout, "", stderr);
@@ -53,4 +57,9 @@ test("the drop of a native histogram answers to the readers of the store's names
     const { rules } = await verify(query, []);
     assert.deepEqual([rules[0]?.name, rules[0]?.verdict], ["x", verdict], query);
   }
+});
+
+test("a rule of the store can be set aside, though no other readers are given", async () => {
+  const { rules } = await verify("sum by (vmrange) (rate(x_bucket[5m]))", [], "--set-aside=r");
+  assert.deepEqual([rules[0]?.name, rules[0]?.verdict], ["x", "proved"]);
 });

@@ -212,18 +212,24 @@ export async function forget(
  * the flags do not name.
  *
  * @returns `found` is undefined if there are no readers at all. `ages` has a sentence for each
- *   stored source, for each receiver, and for what was skipped.
+ *   stored source, for each receiver, and for what was skipped. `setAside` also holds for readers
+ *   that are loaded later.
  */
 export async function readersOf(
   context: Context,
   flags: GivenReaderFlags,
-): Promise<{ readonly found: FoundExpressions | undefined; readonly ages: readonly string[] }> {
+): Promise<{
+  readonly found: FoundExpressions | undefined;
+  readonly ages: readonly string[];
+  readonly setAside: readonly string[];
+}> {
   const grafana = await grafanaOf(context, flags);
   const kept = flags["ignore-stored"] ? noReaders : await storedReaders(context, flags);
   const forThisRun = (flags["set-aside"] ?? []).map((name) => {
     return { name: redactUrls(name.trim()), reason: "", author: "", atMillis: 0 };
   });
   const stored = { ...kept, setAside: [...kept.setAside, ...forThisRun] };
+  const asideNames = stored.setAside.map(({ name }) => name);
   const mayLackFile = mayLack(stored, flags["ignore-unreadable"]);
   const parts =
     flags.expressions.length > 0 ? [await readExpressions(flags.expressions, mayLackFile)] : [];
@@ -238,7 +244,7 @@ export async function readersOf(
   }
   const receivers = await receiversOf(context, flags);
   if (parts.length + stored.sources.length === 0) {
-    if (receivers.length === 0) return { found: undefined, ages: [] };
+    if (receivers.length === 0) return { found: undefined, ages: [], setAside: asideNames };
     const warnings = ["No dashboards were given: these rules may break any of them."];
     parts.push({ expressions: [], problems: [], warnings });
   }
@@ -269,7 +275,11 @@ export async function readersOf(
     ({ name, expressions, readMillis }) =>
       `Stored readers: ${counted(expressions.length, "expression")} of ${name}, read ${ageText(context, readMillis)}.`,
   );
-  return { found, ages: [...ages, ...parts.flatMap(({ notes = [] }) => notes)] };
+  return {
+    found,
+    ages: [...ages, ...parts.flatMap(({ notes = [] }) => notes)],
+    setAside: asideNames,
+  };
 }
 
 /** Whether an expression is of a file or of Grafana itself, and not of one of its data sources. */

@@ -45,7 +45,7 @@ export async function verify(context: Context, flags: VerifyFlags): Promise<void
     );
   const allowance = allowanceOf(context, flags);
   const files = flags.file === undefined ? undefined : await readRuleFile(context, flags.file);
-  const { found, ages } = await readersOf(context, {
+  const { found, ages, setAside } = await readersOf(context, {
     ...flags,
     prometheus: raw.url,
     "ignore-stored": !flags.stored,
@@ -59,6 +59,7 @@ export async function verify(context: Context, flags: VerifyFlags): Promise<void
         raw,
         aggregated,
         found,
+        setAside,
         allowance,
         files,
         findsStart: flags.from === undefined,

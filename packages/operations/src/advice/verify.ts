@@ -34,6 +34,8 @@ import type { FoundExpressions } from "./read-expressions.ts";
 interface VerifyRequest extends Record<keyof Sides, RemoteSource> {
   /** The readers besides the rules that the two servers have loaded. */
   readonly found: FoundExpressions | undefined;
+  /** The names of the readers that do not matter. @default those of `found` */
+  readonly setAside?: readonly string[];
   /** The rules to prove. Without them, the metrics whose series differ take their place. */
   readonly files: readonly RuleFile[] | undefined;
   /** No query reads samples from before its start. */
@@ -81,7 +83,7 @@ const noDashboards =
 /** @throws {@link OperationError} if a server cannot be queried at all. */
 export async function verify(request: VerifyRequest): Promise<Verification> {
   const { files, found, onProgress } = request;
-  const all = await allReadersOf(request, found);
+  const all = await allReadersOf(request, found, request.setAside ?? found?.setAside);
   const { expressions, problems } = all;
   const settings = await settingsOf(request.raw);
   const raw = paced(request.raw, request.queriesPerSecond);

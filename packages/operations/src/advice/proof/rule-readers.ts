@@ -21,13 +21,14 @@ interface AllReaders extends Pick<FoundExpressions, "expressions" | "problems" |
 export async function allReadersOf(
   { raw, aggregated }: Record<keyof Sides, RemoteSource>,
   found: FoundExpressions | undefined,
+  setAside: readonly string[] = [],
 ): Promise<AllReaders> {
-  const { expressions: given = [], receivers: known = [], setAside } = found ?? {};
+  const { expressions: given = [], receivers: known = [] } = found ?? {};
   const scraper = await loadedRules(raw, given);
   const store = await readReceiver(aggregated);
   const others = known.filter(({ url }) => url !== publicUrl(aggregated.url));
   const receivers = [...(store.receivers ?? []), ...others];
-  const { isComplete, unseen } = await receiverSight(raw, { ...found, receivers });
+  const { isComplete, unseen } = await receiverSight(raw, { ...found, receivers, setAside });
   // A trial's spare receiver has no rules. There the scraper's are the ones to be tried.
   const isLive =
     store.expressions.length > 0 ||
