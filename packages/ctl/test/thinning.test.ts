@@ -71,3 +71,18 @@ test("deleting a rule names the readers of the series that are thinned out from 
   const { stderr } = await run("rules delete default own");
   assert.match(stderr, /short_total has a range of 120s, but needs 180s/);
 });
+
+test("refresh and the doctor name a reader that comes after the thinning rule", async () => {
+  await ok("rules apply -f - --prune", {
+    input: JSON.stringify({ rules: [], thinning: [{ interval: "1m", except: needed }] }),
+  });
+  const path = join(folder, "late.json");
+  const reports = async (expr: string): Promise<readonly string[]> => {
+    writeFileSync(path, JSON.stringify({ panels: [{ title: "Late", targets: [{ expr }] }] }));
+    return [await ok(`rules readers refresh --expressions ${path}`), (await run("doctor")).stdout];
+  };
+  for (const text of await reports("rate(late_total[2m])"))
+    assert.match(text, /the thinning rule takes away.*Late.*late_total has a range of 120s/s);
+  for (const text of await reports("rate(late_total[5m])"))
+    assert.doesNotMatch(text, /late_total|takes away/);
+});

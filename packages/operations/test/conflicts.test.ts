@@ -155,3 +155,15 @@ test("the check of readers obeys the policy for who may prevent a rule", () => {
     "f:1: it names no metric",
   ]);
 });
+
+test("a label that a reader only writes is not supposed, unless the series are seen to have it", () => {
+  const replaced = (source: string) =>
+    placed(`sum by (to) (label_replace(a, "to", "$1", "${source}", "(.).*"))`);
+  const joined = placed('sum by (to) (label_join(a, "to", "-", "job", "code"))');
+  const rules = rulesOf(pods);
+  assert.deepEqual(find([replaced("job"), joined], rules), []);
+  for (const source of ["pod", "to"])
+    assert.equal(find([replaced(source)], rules).length, 1, source);
+  const seen = checkRules(inNamespace(rules), [joined], { isSeen: () => true });
+  assert.equal(seen.conflicts.length, 1);
+});

@@ -28,18 +28,18 @@ export function noteUnchecked({ output }: Context, unchecked: readonly string[])
   for (const each of firstOf(unchecked)) output.note(`Warning: Not checked: ${each}`);
 }
 
-/** Compares readers with the stored rules. */
+/** Compares readers with the stored rules. `thinned` has those that the thinning rule breaks. */
 export async function conflictRecords(
   context: Context,
   store: RuleStore,
   readers: StoredReaders,
-): Promise<readonly ConflictRecord[]> {
+): Promise<{ readonly conflicts: readonly ConflictRecord[]; readonly thinned: readonly string[] }> {
   const checked = checkReaders(await readStoredRules(store), foundOf(readers).expressions, {
     parsesAll: true,
     timing: readers.timing,
   });
   noteUnchecked(context, checked.unchecked);
-  return checked.conflicts.map((each) => ({
+  const conflicts = checked.conflicts.map((each) => ({
     namespace: each.namespace,
     rule: each.rule.name,
     metric: each.metric,
@@ -48,6 +48,14 @@ export async function conflictRecords(
     readers: readerNames(each),
     mend: each.mend.sentence,
   }));
+  return { conflicts, thinned: checked.thinned };
+}
+
+/** A paragraph with the readers that the thinning rule breaks; empty if there are none. */
+export function thinnedText(thinned: readonly string[]): string {
+  if (thinned.length === 0) return "";
+  const lines = firstOf(thinned).map((each) => `  - ${each}\n`);
+  return `\nKnown readers need samples that the thinning rule takes away.\n${lines.join("")}`;
 }
 
 /** A paragraph with the readers, and the command that mends the rule. */

@@ -32,7 +32,7 @@ import type { Context } from "../program/context.ts";
 import { describeError } from "../program/describe-error.ts";
 import { Failure } from "../program/failure.ts";
 import { formatTable } from "../program/table.ts";
-import { conflictRecords, conflictText, firstOf } from "./reader-conflicts.ts";
+import { conflictRecords, conflictText, firstOf, thinnedText } from "./reader-conflicts.ts";
 import { type ChangeFlags, openRules } from "./rule-access.ts";
 import { type ReceiverValues, signInOf } from "./sign-in-flags.ts";
 import {
@@ -114,10 +114,13 @@ export async function refresh(context: Context, flags: RefreshFlags): Promise<vo
       context.output.note(`"${name}" has ${counted(gone, "expression")} fewer than before.`);
   }
   const { rows, table } = listingOf(context, stored);
-  const conflicts = await conflictRecords(context, store, stored);
+  const { conflicts, thinned } = await conflictRecords(context, store, stored);
   await context.output.print(
-    { sources: rows, conflicts },
-    () => table + conflicts.map((each) => conflictText(each, flags.environment)).join(""),
+    { sources: rows, conflicts, thinned },
+    () =>
+      table +
+      conflicts.map((each) => conflictText(each, flags.environment)).join("") +
+      thinnedText(thinned),
   );
   if (failed.length > 0)
     throw new Failure("error", `Not refreshed, so the former readers stay: ${failed.join(", ")}`);

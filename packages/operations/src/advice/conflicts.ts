@@ -10,7 +10,9 @@ import {
   ReaderCheck,
   type RulesByNamespace,
 } from "../readers/reader-check.ts";
+import type { LabelTest } from "../readers/supposed-inputs.ts";
 import type { StoredRules } from "../rules/namespaces.ts";
+import { thinnedReaders } from "./thinning-check.ts";
 
 export type { Conflict };
 
@@ -35,6 +37,12 @@ export interface CheckedReaders {
   readonly unchecked: readonly string[];
 }
 
+/** The result of {@link checkReaders}. */
+export interface CheckedStoredRules extends CheckedReaders {
+  /** The readers that the thinning rule breaks, each as `place: reason`. */
+  readonly thinned: readonly string[];
+}
+
 /** Options of {@link checkReaders}. */
 export interface ReaderCheckOptions {
   /**
@@ -43,6 +51,8 @@ export interface ReaderCheckOptions {
    */
   readonly parsesAll?: boolean;
   readonly timing?: ReaderTiming | undefined;
+  /** Without it, series are supposed to lack the labels that readers only write. */
+  readonly isSeen?: LabelTest | undefined;
 }
 
 /**
@@ -53,19 +63,20 @@ export function checkReaders(
   stored: StoredRules,
   expressions: readonly PlacedExpression[],
   options: ReaderCheckOptions = {},
-): CheckedReaders {
-  const ruleSets = Array.from(stored.values(), ({ ruleSet }) => ruleSet);
-  return checkRules(rulesOf(ruleSets), expressions, options);
+): CheckedStoredRules {
+  const rules = rulesOf(Array.from(stored.values(), ({ ruleSet }) => ruleSet));
+  const thinned = thinnedReaders(rules, expressions, options.timing?.scrapeIntervalMillis);
+  return { ...checkRules(rules, expressions, options), thinned };
 }
 
-/** Finds what {@link checkReaders} does, for rules that need not be stored. */
+/** Finds what {@link checkReaders} does but for thinning, for rules that need not be stored. */
 export function checkRules(
   rules: RulesByNamespace,
   expressions: readonly PlacedExpression[],
-  { parsesAll = expressions.length <= quicklyParsed, timing }: ReaderCheckOptions = {},
+  { parsesAll = expressions.length <= quicklyParsed, timing, isSeen }: ReaderCheckOptions = {},
 ): CheckedReaders {
   const concerned = parsesAll ? expressions : concernedBy(placedRules(rules), expressions);
-  const check = checkOf(concerned, timing);
+  const check = checkOf(concerned, timing, isSeen);
   const { harms, broken } = harmsUnder(check, rules);
   const first = conflictsOf(harms, broken, check.readers);
   if (first.length === 0) return { conflicts: [], unchecked: check.unchecked };
@@ -116,9 +127,13 @@ export function newConflictFinder(
 }
 
 /** Nobody is there to be asked for the query offset, so without a stored one it is the advised. */
-function checkOf(expressions: readonly PlacedExpression[], timing: ReaderTiming = {}): ReaderCheck {
+function checkOf(
+  expressions: readonly PlacedExpression[],
+  timing: ReaderTiming = {},
+  isSeen?: LabelTest,
+): ReaderCheck {
   const { queryOffsetMillis = advisedOffsetMillis } = timing;
-  return new ReaderCheck(expressions, { ...timing, queryOffsetMillis });
+  return new ReaderCheck(expressions, { ...timing, queryOffsetMillis }, isSeen);
 }
 
 /** Pairs each broken selector with the rules that replace or drop its series. */

@@ -7,6 +7,7 @@
  *    where that saves enough.
  * 3. A replacement is withdrawn if, beside the rules that stay, it is invalid or breaks a reader.
  */
+import { isDeepStrictEqual } from "node:util";
 import { predict } from "@quorate/planner";
 import {
   admitsName,
@@ -33,7 +34,7 @@ import {
 } from "@quorate/rules";
 import { OperationError } from "../io/operation-error.ts";
 import { placedRules, type RulesByNamespace } from "../readers/reader-check.ts";
-import { resultTest } from "../readers/supposed-inputs.ts";
+import { type LabelTest, resultTest } from "../readers/supposed-inputs.ts";
 import type { StoredRules } from "../rules/namespaces.ts";
 import { changedRuleSet, emptyRuleSet } from "../rules/planned-change.ts";
 import type { RuleFile } from "../rules/rule-file.ts";
@@ -75,17 +76,19 @@ export async function maintainRules(
   const timing = { ...options, latenessMillis: settings.latenessMillis };
   const present = file.own.map(({ rule }) => rule);
   const expressions = expressionsFor(present, request);
-  const checked = new Map<string, readonly Conflict[]>();
-  const suppose: Check = (own) =>
-    checked.getOrInsertComputed(
-      JSON.stringify(own),
-      () => checkRules(joined(written, own), expressions, { timing }).conflicts,
-    );
-  const supposed = mendsOf(present, suppose);
+  const checkWith = (isSeen?: LabelTest): Check => {
+    const checked = new Map<string, readonly Conflict[]>();
+    return (own) =>
+      checked.getOrInsertComputed(
+        JSON.stringify(own),
+        () => checkRules(joined(written, own), expressions, { timing, isSeen }).conflicts,
+      );
+  };
+  const supposed = mendsOf(present, checkWith());
   const mended = present.flatMap((rule) => (supposed.get(rule.name) ?? { rule }).rule ?? []);
   const counter = new OwnCounter(present, mended, request);
   const advice = await suggest({ ...request, options, stored: asStored(written), own: counter });
-  const check: Check = (own) => suppose(own).filter((each) => !isRefuted(each, counter));
+  const check = checkWith((metric, label) => counter.labelsOf([metric]).has(label));
   const mends = mendsOf(present, check);
   const own = file.own.map((each): OwnRule => {
     const mend = mends.get(each.rule.name);
@@ -179,7 +182,9 @@ class OwnCounter {
   }
 
   yieldOf(rule: AggregationDefinition): RuleYield {
-    const version = this.#versions.find(({ aggregationRules }) => aggregationRules.includes(rule));
+    const version = this.#versions.find(({ aggregationRules }) =>
+      aggregationRules.some((each) => each.name === rule.name && isDeepStrictEqual(each, rule)),
+    );
     return version?.savings.yields.get(rule.name) ?? new RuleYield(rule);
   }
 
@@ -201,18 +206,6 @@ function expressionsFor(
       .map(({ expression }) => ({ ...expression, text: `{__name__=${JSON.stringify(name)}}` })),
   );
   return [...readers.expressions, ...renamed];
-}
-
-/**
- * Whether a conflict only follows from a label that the check has supposed, because a reader
- * overwrites it, and that the series do not have.
- */
-function isRefuted({ metric, readers }: Conflict, counter: OwnCounter): boolean {
-  const labels = counter.labelsOf([metric]);
-  return readers
-    .flatMap(({ reasons }) => reasons)
-    .map((reason) => /collide once (\S+) is overwritten$/.exec(reason)?.[1])
-    .every((label) => label !== undefined && label !== "__name__" && !labels.has(label));
 }
 
 /** What has to become of the rules that break readers, by their names. */

@@ -7,6 +7,7 @@ import {
   type ExpressionReport,
   namesOf,
   type PlacedExpression,
+  placeOf,
   type Reader,
   Readers,
   seriesMatching,
@@ -117,6 +118,16 @@ export class ThinningCheck {
         variantsOf(use.matchers).some((read) => isThinned(read, name)),
       );
   }
+}
+
+/** The readers that the thinning rule breaks, each as `place: reason`. No series are needed. */
+export function thinnedReaders(
+  rules: RulesByNamespace,
+  expressions: readonly PlacedExpression[],
+  scrapeIntervalMillis: number | undefined,
+): readonly string[] {
+  const check = ThinningCheck.of(expressions, new Map(), rules, scrapeIntervalMillis);
+  return (check?.withBroken([]) ?? []).map((each) => `${placeOf(each)}: ${each.reasons[0]}`);
 }
 
 function isThinner(before: Thinned, after: Thinned): boolean {

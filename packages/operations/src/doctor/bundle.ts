@@ -108,6 +108,7 @@ function withoutValues(facts: Facts): Facts {
         readers: {
           sources: readers.sources.map((each) => ({ ...each, name: hidden, problems: [] })),
           conflicts: readers.conflicts.map((each) => ({ ...each, readers: [], alerts: [] })),
+          thinned: readers.thinned.map(() => hidden),
           unchecked: readers.unchecked.map(() => hidden),
         },
       }),

@@ -30,6 +30,7 @@ import {
 import { changedRuleSet, emptyRuleSet } from "../rules/planned-change.ts";
 import {
   alternativesOf,
+  type LabelTest,
   neighbourOf,
   type PlacedRule,
   resultTest,
@@ -68,8 +69,10 @@ export class ReaderCheck {
   readonly #expressions: readonly PlacedExpression[];
   /** The names that Prometheus' recording rules make. They are no inputs of the aggregator. */
   readonly #recorded: ReadonlySet<string>;
+  readonly #isSeen: LabelTest | undefined;
 
-  constructor(expressions: readonly PlacedExpression[], timing: ReaderTiming) {
+  constructor(expressions: readonly PlacedExpression[], timing: ReaderTiming, isSeen?: LabelTest) {
+    this.#isSeen = isSeen;
     this.#expressions = expressions;
     this.timing = timing;
     this.#planOptions = { ...planOptions, latenessMillis: timing.latenessMillis ?? latenessMillis };
@@ -182,7 +185,7 @@ export class ReaderCheck {
     known: readonly RulesByNamespace[],
   ): readonly SupposedInput[] {
     const readers = this.readers.all.filter(({ waiver }) => waiver === undefined);
-    return supposeInputs(rules, readers, this.#recordedUnder(known));
+    return supposeInputs(rules, readers, this.#recordedUnder(known), this.#isSeen);
   }
 
   #recordedUnder(known: readonly RulesByNamespace[]): (name: string) => boolean {
@@ -211,7 +214,10 @@ export class ReaderCheck {
         ? [this.#predict(old, metric, types), this.#predict(current, metric, types)]
         : [unchanged, unchanged];
     const tally = new EffectTally(0);
-    const all = inputs.flatMap((each) => [each.series, neighbourOf(each) ?? each.series]);
+    const all = inputs.flatMap((each) => [
+      each.series,
+      neighbourOf(each, this.#isSeen) ?? each.series,
+    ]);
     for (const metric of new Map(all.map((each) => [each.id, each])).values()) {
       const sent = both(metric);
       tally.add(metric, ...sent);

@@ -36,6 +36,9 @@ export interface SupposedInput extends PlacedRule {
   readonly series: Metric;
 }
 
+/** Whether the real series of a metric are known to have a label. */
+export type LabelTest = (metric: string, label: string) => boolean;
+
 const nameLabel = "__name__";
 
 /** @param isRecorded - Whether a name is that of a rule's results, which no wide rule meets. */
@@ -43,6 +46,7 @@ export function supposeInputs(
   rules: readonly PlacedRule[],
   readers: readonly Reader[],
   isRecorded: (name: string) => boolean,
+  isSeen?: LabelTest,
 ): readonly SupposedInput[] {
   const byName = Map.groupBy(
     readers.flatMap((reader) =>
@@ -56,7 +60,7 @@ export function supposeInputs(
       const inputs: SupposedInput[] = [];
       const add = (reader: Reader, read: readonly LabelMatcher[], name?: string): void => {
         for (const own of [read, ...excludedBy(read)]) {
-          const series = seriesFor([...own, ...matchers], name, reader.use, placed);
+          const series = seriesFor([...own, ...matchers], name, reader.use, placed, isSeen);
           if (series !== undefined) inputs.push({ ...placed, reader, series });
         }
       };
@@ -89,9 +93,9 @@ export function resultTest(rules: readonly PlacedRule[]): (name: string) => bool
 }
 
 /** A series that a reader selects whether or not the rule of an input matches it. */
-export function neighbourOf(input: SupposedInput): Metric | undefined {
+export function neighbourOf(input: SupposedInput, isSeen?: LabelTest): Metric | undefined {
   const { reader, series } = input;
-  return seriesFor(reader.use.matchers, series.name, reader.use, input);
+  return seriesFor(reader.use.matchers, series.name, reader.use, input, isSeen);
 }
 
 /** The names of the inputs from which a rule makes results of another name. */
@@ -165,14 +169,20 @@ function seriesFor(
   name: string | undefined,
   use: Use,
   { rule }: PlacedRule,
+  isSeen: LabelTest | undefined,
 ): Metric | undefined {
   const bare = seriesMatching(matchers, name);
   if (bare === undefined || (name !== undefined && bare.name !== name)) return undefined;
   const aggregate = "aggregate" in rule ? rule.aggregate : undefined;
+  // That a reader writes a label is no sign that the series have it. A rule with `by` would remove
+  // the label unseen, and the reader may need it elsewhere, so there it is still supposed.
+  const made = aggregate?.grouping === "without" ? (use.madeLabels ?? []) : [];
+  const isRead = (label: string): boolean =>
+    !made.includes(label) || isSeen?.(bare.name, label) === true;
   const mentioned = new Set([
     "job",
     "instance",
-    ...(use.labels.kind === "only" ? use.labels.names : []),
+    ...(use.labels.kind === "only" ? [...use.labels.names].filter(isRead) : []),
     ...(aggregate?.labels ?? []),
     ...(aggregate?.grouping === "without" ? [] : [otherLabel]),
   ]);

@@ -68,6 +68,8 @@ export interface Use {
    * collide.
    */
   readonly overwrittenLabels: readonly string[];
+  /** Labels that `label_replace` or `label_join` writes, and does not read. */
+  readonly madeLabels?: readonly string[];
   readonly timing?: Timing;
   /**
    * Two kinds of `labels`: the `shown` ones only name the lines of the result, and the values of
@@ -502,7 +504,12 @@ function demandOfCall(
     const sources = name === "label_join" ? labels.slice(2) : labels.slice(2, 3);
     if ([made, ...sources].some(isVariable)) return blocked(demand, `${name}()`);
     const needed = hasLabel(demand.labels, made) ? sources.filter(Boolean) : [];
-    return overwriting({ ...demand, labels: union(demand.labels, only(needed)) }, [made]);
+    const madeLabels = [...(demand.madeLabels ?? []), made].filter(
+      (each) => !sources.includes(each),
+    );
+    return overwriting({ ...demand, labels: union(demand.labels, only(needed)), madeLabels }, [
+      made,
+    ]);
   }
   if (name === "histogram_count" || name === "histogram_sum")
     return through(demand, ["sum"], `${name}()`);

@@ -30,6 +30,16 @@ export function checkReaders({ readers, nowMillis }: Facts): readonly Finding[] 
       summary: "Known readers need what rules take from further metrics.",
       steps: [step("See the change for all rules:", "quoratectl rules mend NAMESPACE --dry-run")],
     }),
+    ...findingIfAny(readers.thinned, {
+      code: "thinning-breaks-reader",
+      severity: "warning",
+      summary: "Known readers need samples that the thinning rule takes away.",
+      steps: [
+        step('List their metrics under "except" of the thinning rule, or change the readers.'),
+        step("Or, if a reader does not matter:", "quoratectl rules readers set-aside --help"),
+        storeScrapeInterval,
+      ],
+    }),
     ...findingIfAny(readers.unchecked, {
       code: "readers-unchecked",
       severity: "notice",

@@ -1,11 +1,11 @@
 import type { CallOptions, Client } from "@quorate/client";
 import { RuleStore } from "@quorate/rule-store";
-import type { CheckedReaders } from "../../advice/conflicts.ts";
+import type { CheckedStoredRules } from "../../advice/conflicts.ts";
 import { foundOf, loadReaders, type ReaderSource } from "../../readers/stored-readers.ts";
 import { readStoredRules } from "../../rules/namespaces.ts";
 
 /** The stored readers, and what the rules take from them. */
-export interface ReaderFacts extends CheckedReaders {
+export interface ReaderFacts extends CheckedStoredRules {
   readonly sources: readonly Omit<ReaderSource, "expressions">[];
 }
 
@@ -14,11 +14,11 @@ export async function readReaderFacts(client: Client, call: CallOptions): Promis
   const store = new RuleStore(client);
   const readers = await loadReaders(store, call);
   const { sources } = readers;
-  if (sources.length === 0) return { sources, conflicts: [], unchecked: [] };
+  if (sources.length === 0) return { sources, conflicts: [], thinned: [], unchecked: [] };
   const stored = await readStoredRules(store, call);
   // The PromQL parser is slow to load.
   const { checkReaders } = await import("../../advice/conflicts.ts");
   const { expressions, problems } = foundOf(readers);
-  const { conflicts, unchecked } = checkReaders(stored, expressions, { timing: readers.timing });
-  return { sources, conflicts, unchecked: [...problems, ...unchecked] };
+  const checked = checkReaders(stored, expressions, { timing: readers.timing });
+  return { ...checked, sources, unchecked: [...problems, ...checked.unchecked] };
 }
