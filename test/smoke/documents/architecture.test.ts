@@ -92,7 +92,7 @@ test("the store imports nothing of metric rules", () => {
 test("a folder of the aggregator imports only from the folders before it", () => {
   const source = join(root, "packages/aggregator/src");
   const layers =
-    "model decide series aggregate budgets storage remote-write pipeline input entrance replication routing workers counts placement alone";
+    "model decide series aggregate budgets storage remote-write pipeline input entrance replication routing workers counts savings placement alone";
   /** The files beside the folders are the program, which comes last. */
   const layerOf = (file: string): number => {
     const [folder = "", ...rest] = relative(source, file).split("/");
