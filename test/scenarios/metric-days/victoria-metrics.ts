@@ -17,7 +17,10 @@ export interface VictoriaMetrics extends AsyncDisposable {
   flush(): Promise<void>;
 }
 
-export async function startVictoriaMetrics(): Promise<VictoriaMetrics> {
+export async function startVictoriaMetrics(
+  // Alerts of vmalert look back this far. A range query would guess it from its first samples.
+  flags: readonly string[] = ["-search.minStalenessInterval=5m"],
+): Promise<VictoriaMetrics> {
   const directory = await mkdtemp(join(tmpdir(), "quorate-victoria-"));
   const address = `127.0.0.1:${(await freePorts(1))[0]}`;
   const program = new ChildProgram(
@@ -27,8 +30,7 @@ export async function startVictoriaMetrics(): Promise<VictoriaMetrics> {
       `-storageDataPath=${directory}`,
       "-retentionPeriod=100y",
       "-search.disableCache",
-      // Alerts of vmalert look back this far. A range query would guess it from its first samples.
-      "-search.minStalenessInterval=5m",
+      ...flags,
     ],
     { timeoutMillis: waitMillis },
   );

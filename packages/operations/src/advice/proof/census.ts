@@ -34,7 +34,9 @@ export function probesOf(range: Allowance): Allowance {
     ...range,
     startMillis: lastMillis - 2 * apartMillis,
     endMillis: lastMillis,
-    stepMillis: apartMillis || stepMillis,
+    // For a single time, VictoriaMetrics looks back only as far as the step. Every living series
+    // has a sample within the delay.
+    stepMillis: apartMillis || Math.max(stepMillis, delayMillis),
   };
 }
 

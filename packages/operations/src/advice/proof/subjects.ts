@@ -150,6 +150,9 @@ export async function subjectsOfRules(
       ? predicted
       : Math.max(least, matches - measured.raw + measured.aggregated);
     const hasChanged = [...metrics].some((each) => isChanged(census.get(each)));
+    const results = [...(reach?.results.values() ?? [])];
+    const lacksResults =
+      results.length > 0 && results.every((each) => !census.get(each.name)?.aggregated);
     // The dry run has not seen the other metric's series, nor those that will pass a limit.
     const isForeseen = reach === undefined || (!reach.joinsMetric && makes < reach.maxSeries);
     // A rule can also break a reader whose metric has no series today.
@@ -169,7 +172,9 @@ export async function subjectsOfRules(
       selects,
       before: matches,
       after,
-      whyNotInForce: whyNotInForce(predicted !== matches && !hasChanged, lacking.get(reach)),
+      whyNotInForce: lacksResults
+        ? noResults
+        : whyNotInForce(predicted !== matches && !hasChanged, lacking.get(reach)),
       whyBroken: ({ expression, uses = [] }) =>
         broken
           .get(keyOf(expression))
@@ -197,6 +202,9 @@ function excludes(some: readonly LabelMatcher[], others: readonly LabelMatcher[]
     ),
   );
 }
+
+const noResults =
+  "the aggregated side has none of its results; apply it, and let the range begin after they arrive";
 
 function whyNotInForce(isUnchanged: boolean, lackingLabel: string | undefined): string | undefined {
   const advice = "apply it as it is in the file, and let the range begin after that";
