@@ -10,7 +10,7 @@ import { Prometheus, remoteWrite } from "../../../../test/support/prometheus.ts"
 import { encodeSamples, type Sample } from "../../../../test/support/traffic/write-request.ts";
 import { quoratectl } from "../host.ts";
 
-test("a short range counts the series with a sample a minute, and proves no rule without results", async () => {
+test("a short range counts the series with a sample a minute, and proves no rule that is not in force", async () => {
   await using raw = await Prometheus.start({});
   await using store = await startVictoriaMetrics([]);
   using folder = mkdtempDisposableSync(join(tmpdir(), "quorate-verify-"));
@@ -22,9 +22,16 @@ test("a short range counts the series with a sample a minute, and proves no rule
     add("raw", { __name__: "up" }, 1);
     for (const pod of ["a", "b"])
       for (const name of ["open", "lost"]) add("raw", { __name__: name, pod }, 1);
+    for (const path of ["/a", "/b"]) {
+      add("raw", { __name__: "busy", path, pod: "a" }, 1);
+      // The store got the inputs before the saving began.
+      if (millis < 60_000) add("store", { __name__: "busy", path, pod: "a" }, 1);
+    }
     if (millis % 60_000 !== 0) continue;
     add("store", { __name__: "up" }, 1);
     add("store", { __name__: "open" }, 2);
+    // The rule in force removes `path` too.
+    add("store", { __name__: "busy" }, 2);
   }
   await remoteWrite(raw.url, encodeSamples(samples.raw));
   await remoteWrite(store.url, encodeSamples(samples.store));
@@ -40,7 +47,11 @@ test("a short range counts the series with a sample a minute, and proves no rule
       ...[`--from=${beginMillis + 330_000}`, `--to=${beginMillis + 585_000}`, "--rate=9999"],
       ...[`--expressions=${dashboard}`, "--file=-"],
     ],
-    { input: JSON.stringify({ rules: ["open", "lost"].map((match) => ({ match, ...rule })) }) },
+    {
+      input: JSON.stringify({
+        rules: ["open", "lost", "busy"].map((match) => ({ match, ...rule })),
+      }),
+    },
   );
 
   assert.notEqual(stdout, "", stderr);
@@ -49,6 +60,7 @@ test("a short range counts the series with a sample a minute, and proves no rule
     rules.map(({ name, verdict, before, after }) => [name, verdict, before, after]),
     [
       ["lost", "unproved", 2, 0],
+      ["busy", "unproved", 2, 1],
       ["open", "proved", 2, 1],
     ],
   );

@@ -214,16 +214,27 @@ function whyNotInForce(isUnchanged: boolean, lackingLabel: string | undefined): 
 
 /** A label that a rule keeps, and that its results on the aggregated side lack. */
 async function lackingLabelOf(
-  { labels }: Reach,
-  { servers, census, range }: RulesRequest,
+  { labels, results }: Reach,
+  { servers: { aggregated }, census, range }: RulesRequest,
 ): Promise<string | undefined> {
+  const probes = probesOf(range);
+  const lastProbe = {
+    ...probes,
+    startMillis: probes.endMillis,
+    stepMillis: Math.max(range.stepMillis, range.delayMillis),
+  };
+  const hasFewer = sumOf(census, labels.keys()).aggregated < results.size;
   for (const [metric, kept] of labels) {
-    const found = await servers.aggregated.labelNames(
-      census.get(metric)?.storedAs ?? metric,
-      range,
-    );
-    const label = [...kept].find((each) => !found.includes(each));
-    if (label !== undefined) return `the label ${label} of ${metric}`;
+    const name = census.get(metric)?.storedAs ?? metric;
+    const listed = await aggregated.labelNames(name, range);
+    for (const label of kept) {
+      // A store also lists the labels of the inputs that it got before the rule.
+      const query = `count(${selectorOfName(name, [{ label, operator: "!=", value: "" }])})`;
+      const isLacking =
+        !listed.includes(label) ||
+        (hasFewer && (await aggregated.ask(query, lastProbe)).length === 0);
+      if (isLacking) return `the label ${label} of ${metric}`;
+    }
   }
   return undefined;
 }
