@@ -134,6 +134,16 @@ test("--relabel counts a histogram's other parts as the cost of its reader", asy
   assert.match(stderr, /4 series stay because of P .*: wait_bucket and 2 more/);
 });
 
+test("--set-aside takes a place as the report prints it, and tells of a name that is nobody's", async () => {
+  const reader = panel('{job="b"}');
+  const [, place = ""] = /stay because of (P \(.*?\))/.exec((await relabel(reader)).stderr) ?? [];
+  const named = await relabel(reader, [`--set-aside=${place}`]);
+  assert.deepEqual(droppedBy(named.stdout, unread), unread);
+  assert.doesNotMatch(named.stderr, /names none/);
+  const { stderr } = await relabel(reader, ["--set-aside=Erors"]);
+  assert.match(stderr, /--set-aside "Erors" names none of the given readers: expected a file/);
+});
+
 test("--set-aside also takes a panel without a metric, and files that cannot be read", async () => {
   for (const reader of [
     panel('{job="b"}'),

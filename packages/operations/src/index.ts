@@ -63,7 +63,7 @@ export { awaitedVotersOf, type MemberMetrics } from "./members/member-metrics.ts
 export { toleranceOfMembers } from "./members/member-tolerance.ts";
 export { replaceCommand } from "./members/replace-command.ts";
 export { type MemberState, toleranceOf, unknownTolerance } from "./members/tolerance.ts";
-export { type SetAside, withSetAside } from "./readers/set-aside.ts";
+export { type SetAside, withoutSetAside, withSetAside } from "./readers/set-aside.ts";
 export {
   addUploads,
   forgetReaders,

@@ -23,6 +23,7 @@ import {
   saveReaderTiming,
   setReaderAside,
   type StoredReaders,
+  withoutSetAside,
   withSetAside,
 } from "@quorate/operations";
 import type { ReachValues } from "@quorate/http";
@@ -274,6 +275,15 @@ export async function readersOf(
     receivers: [...parts.flatMap((part) => part.receivers ?? []), ...rulers],
     aggregators: url === undefined ? [] : await aggregatorsOf(context, flags),
   };
+  // A URL may be a receiver's, and the rules of a server are loaded later.
+  const mayNameMore = url !== undefined || flags.raw !== undefined;
+  for (const { name } of forThisRun)
+    if (!name.includes("://") && !namesSome(name, [...parts, ...sources]))
+      context.output.note(
+        `--set-aside ${JSON.stringify(name)} names none of the given readers` +
+          `${mayNameMore ? ", unless it is a rule that the server has loaded" : ""}: ` +
+          "expected a file, a dashboard's URL, a rule's name, a query, or a whole place as in the report.",
+      );
   const ages = sources.map(
     ({ name, expressions, readMillis }) =>
       `Stored readers: ${counted(expressions.length, "expression")} of ${name}, read ${ageText(context, readMillis)}.`,
@@ -283,6 +293,18 @@ export async function readersOf(
     ages: [...ages, ...parts.flatMap(({ notes = [] }) => notes)],
     setAside: asideNames,
   };
+}
+
+/** Whether setting a name aside concerns an expression, or a file that could not be read. */
+function namesSome(
+  name: string,
+  parts: readonly Pick<FoundExpressions, "expressions" | "problems">[],
+): boolean {
+  return parts.some(
+    ({ expressions, problems }) =>
+      withSetAside(expressions, [name]).some((each) => each.setAside) ||
+      withoutSetAside(problems, [name]).length < problems.length,
+  );
 }
 
 /** Whether an expression is of a file or of Grafana itself, and not of one of its data sources. */

@@ -6,12 +6,13 @@ import { createHash } from "node:crypto";
 import type { CallOptions, Client } from "@quorate/client";
 import { parseFields } from "@quorate/platform";
 import type { PlacedExpression } from "@quorate/rule-tools";
+import { expressionSource } from "../text/expression-source.ts";
 
 /** A reader that prevents no rule, even after its source is refreshed or forgotten. */
 export interface SetAside {
   /**
-   * A dashboard's URL, a file, the name of an alert or recording rule, or the text of an
-   * expression.
+   * A dashboard's URL, a file, the name of an alert or recording rule, the text of an
+   * expression, or its place as reports print it.
    */
   readonly name: string;
   readonly reason: string;
@@ -64,8 +65,9 @@ export function withSetAside(
         (`/${file}`.endsWith(path) || (path.endsWith(`/${file}`) && file.includes("/"))),
     );
   return expressions.map((each) => {
-    const { file, text, rule } = each;
-    const isNamed = [file, oneLine(text), rule?.name].some(
+    const { file, text, rule, place } = each;
+    const reported = oneLine(`${place} (${expressionSource(each)})`);
+    const isNamed = [file, oneLine(text), rule?.name, reported].some(
       (own) => own !== undefined && all.has(own),
     );
     return isNamed || isSameFile(file) ? { ...each, setAside: true } : each;
