@@ -192,7 +192,7 @@ export class Pods implements AsyncDisposable {
     const address = this.#hosts[hostname] ?? assert.fail(`${hostname} does not resolve`);
     const tls = url.startsWith("https:") && {
       servername: hostname,
-      ca: this.secret("quorate-prometheus", "ca.crt"),
+      ca: this.secret("quorate-aggregator", "ca.crt"),
     };
     return await send(this.#withPorts(url).replace(hostname, address), { ...request, ...tls });
   }
