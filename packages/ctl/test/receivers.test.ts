@@ -21,6 +21,7 @@ function file(name: string, text: string): string {
 const names = ["disk_used", "idle_threads", "local_only", "orders_total", "wait_seconds"];
 /** The responses by path. A number is a status. */
 const responses = new Map<string, unknown>();
+const asked: string[] = [];
 const success = (data: unknown): object => ({ status: "success", data });
 
 function rulesOf(...queries: readonly string[]): object {
@@ -34,6 +35,7 @@ function writeTo(...urls: readonly string[]): void {
 }
 
 function resultOf(query: string): readonly object[] {
+  asked.push(query);
   const value = [1_000_000, "1"];
   if (query === "vector(1)") return [{ metric: {}, value }];
   if (query.includes("quorate_aggregator")) return [{ metric: { instance: "127.0.0.1:3" }, value }];
@@ -60,6 +62,7 @@ const paid = `--receiver=${base}/paid`;
 
 beforeEach(() => {
   responses.clear();
+  asked.length = 0;
   responses.set("empty", []);
   responses.set("/scraper/api/v1/label/__name__/values", success(names));
   responses.set("/scraper/api/v1/rules", rulesOf("local_only > 0"));
@@ -176,7 +179,7 @@ test("the rules of Grafana's data sources count, and one that fails is named fir
   assert.deepEqual((await relabel([grafana, aside])).kept, ["disk_used"]);
 });
 
-test("VictoriaMetrics' counts keep what strangers have queried, but not what verify has", async () => {
+test("VictoriaMetrics' counts keep what strangers have queried, however many at once", async () => {
   const keptWith = async (ages: readonly number[], ...flags: string[]): Promise<unknown> => {
     const records = names.map((metricName, at) => ({
       metricName,
@@ -189,8 +192,23 @@ test("VictoriaMetrics' counts keep what strangers have queried, but not what ver
   assert.deepEqual(await keptWith([5, 5, 0, 5, 0]), both, "beside known readers");
   assert.deepEqual(await keptWith([5, 5, 0, 5, 0], "--set-aside=idle_threads"), ["disk_used"]);
   assert.deepEqual(await keptWith([5, 40 * 86_400, 0, 5, 0]), ["disk_used"], "long ago");
-  assert.deepEqual(await keptWith([5, 603, 602, 601, 600]), ["disk_used"], "all at once");
-  assert.deepEqual(await keptWith([5, 60, 602, 601, 600]), both, "again after all at once");
+  assert.deepEqual(await keptWith([5, 603, 602, 601, 600]), [
+    ...both,
+    "local_only",
+    "wait_seconds",
+  ]);
+});
+
+test("a server that counts queries gets none for a metric that no known reader names", async () => {
+  const records = [{ metricName: "idle_threads", lastQueryRequestTimestamp: Date.now() / 1_000 }];
+  responses.set("/scraper/api/v1/status/metric_names_stats", { status: "success", records });
+  responses.set("/scraper/api/v1/series", success([{ __name__: "wait_seconds", job: "a" }]));
+  const { kept } = await relabel([`--receiver=${base}/scraper`]);
+  assert.ok(!kept.includes("wait_seconds"));
+  assert.deepEqual(
+    names.filter((name) => asked.some((query) => query.includes(name))),
+    ["local_only", "orders_total"],
+  );
 });
 
 test("refresh stores a receiver's rules, even none, and suggest then counts it as seen", async () => {

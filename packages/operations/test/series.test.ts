@@ -133,6 +133,7 @@ describe("readPrometheus", () => {
       "metadata",
       "label/__name__/values?start=400&end=4000",
       "status/config",
+      "status/metric_names_stats?limit=1",
       "status/tsdb",
       'query?query=# quoratectl lists series\n{__name__="keys_total", job="a"}&time=4000',
     ];

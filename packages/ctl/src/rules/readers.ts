@@ -62,7 +62,7 @@ export interface ReaderFlags
 /** The flags of a command that checks readers. */
 interface GivenReaderFlags extends ReaderFlags {
   readonly "ignore-stored"?: boolean;
-  /** The raw side of `verify`, whose own queries would be among the counts at a receiver. */
+  /** The raw side of `verify`. It takes no unknown readers, since to run them would renew them. */
   readonly raw?: string | undefined;
   readonly aggregator?: string | undefined;
   readonly prefix?: string | undefined;

@@ -40,6 +40,7 @@ import { rulesOf as definitionsIn } from "./conflicts.ts";
 import { DoubtfulSums } from "./doubtful-sums.ts";
 import { loadedQueryOffset, loadedRules } from "./loaded-rules.ts";
 import { PassedSeries } from "./passed-series.ts";
+import { withReaders } from "./query-counts.ts";
 import type { FoundExpressions } from "./read-expressions.ts";
 import { type Namespaces, type RuleCount, RuleCounts, type RuleName } from "./rule-counts.ts";
 import { compileStored } from "./rule-source.ts";
@@ -161,7 +162,8 @@ export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
   const bucketed = new Set<string>();
   const withCompanions = new Set<string>();
   const inputs = new AggregatedInputs(settings.latenessMillis);
-  const summary = await visitSeries(sources, [before, after], options, (metric, type) => {
+  const read = withReaders(sources, all ?? []);
+  const summary = await visitSeries(read, [before, after], options, (metric, type) => {
     const old = predict(before, metric, options, type);
     const current = predict(after, metric, options, type);
     tally.add(metric, old, current);

@@ -24,6 +24,7 @@ import { comparisonReporter, type SeriesSources, streamSeries } from "../series/
 import type { AggregatorSettings } from "./aggregator-settings.ts";
 import { firstOf } from "../text/listed.ts";
 import { loadedQueryOffset, loadedRules } from "./loaded-rules.ts";
+import { withReaders } from "./query-counts.ts";
 import type { FoundExpressions } from "./read-expressions.ts";
 import { receiverSight } from "./receivers.ts";
 import { compileStored } from "./rule-source.ts";
@@ -176,7 +177,7 @@ export async function suggest(request: SuggestRequest): Promise<Suggestions> {
     passesOriginals: true,
     atMillis: farFuture,
   };
-  const found = await streamSeries(sources, (metric, type) => {
+  const found = await streamSeries(withReaders(sources, readers.expressions), (metric, type) => {
     const stated = request.own?.add(metric, type);
     table.add(metric, type ?? stated);
     if (stored.size === 0) return;

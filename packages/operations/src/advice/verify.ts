@@ -8,6 +8,7 @@ import type { RuleFile } from "../rules/rule-file.ts";
 import { externalLabelsOf, globalSettingsOf } from "../series/prometheus.ts";
 import { paced, RangeQueries } from "../series/range-queries.ts";
 import type { RemoteSource } from "../series/remote-source.ts";
+import { counted } from "../text/counted.ts";
 import { firstOf } from "../text/listed.ts";
 import { formatInstant } from "../text/instant.ts";
 import { type Census, isChanged, type Servers, sumOf, takeCensus } from "./proof/census.ts";
@@ -101,20 +102,20 @@ export async function verify(request: VerifyRequest): Promise<Verification> {
   const range = await rangeOf(request, servers);
 
   onProgress("Counting the series");
-  const counted = await takeCensus(servers, range);
-  if (sumOf(counted, counted.keys()).raw === 0)
+  const taken = await takeCensus(servers, expressions, range);
+  if (sumOf(taken, taken.keys()).raw === 0)
     throw new OperationError(
       "invalid-input",
       `The raw server has no series from ${formatInstant(range.startMillis)} to ${formatInstant(range.endMillis)}: ` +
         "expected a range, and a tenant, with data",
     );
-  if (sumOf(counted, counted.keys()).aggregated === 0)
+  if (sumOf(taken, taken.keys()).aggregated === 0)
     throw new OperationError(
       "invalid-input",
       `The aggregated server has no series of the raw one from ${formatInstant(range.startMillis)} to ${formatInstant(range.endMillis)}: ` +
         "expected the store, and the tenant, that gets them with their external labels",
     );
-  const native = await nativeNamesOf(servers, counted, expressions, range);
+  const native = await nativeNamesOf(servers, taken, expressions, range);
   const { census } = native;
   const rewrite = (each: PlacedExpression): PlacedExpression => withNativeNames(each, native);
   onProgress("Counting the samples");
@@ -171,7 +172,7 @@ export async function verify(request: VerifyRequest): Promise<Verification> {
   const isDifferent = [...outcomes.values()].some(({ verdict }) => verdict === "differs");
   return {
     ...range,
-    saving: savingOf(census, samples, subjects),
+    saving: savingOf(ruled?.census ?? census, samples, subjects),
     rules: rules.sort(worstRuleFirst),
     queries: readers.map((each) => queryOf(each, outcomes.get(each), subjects)).sort(worstFirst),
     serverDifferences,
@@ -182,6 +183,7 @@ export async function verify(request: VerifyRequest): Promise<Verification> {
       ...(found ? [] : [noDashboards]),
       ...namelessWarnings(readers),
       ...all.warnings,
+      ...sparedWarnings(census),
       ...(typeof rates === "string" ? [`The samples were not counted: ${rates}`] : []),
       ...(ruled?.warnings ?? []),
       ...(isDifferent ? await compareVersions(servers) : []),
@@ -218,6 +220,15 @@ function withHistograms(reader: Reader, { histograms }: NativeNames): Reader {
   if (named.length === 0) return reader;
   const metrics = new Set([...reader.metrics, ...named]);
   return { ...reader, metrics, uses: undefined, reason: reader.reason ?? renamed };
+}
+
+function sparedWarnings(census: Census): readonly string[] {
+  const spared = [...census.values()].filter(({ isSpared }) => isSpared).length;
+  if (spared === 0) return [];
+  return [
+    `Not queried, because VictoriaMetrics would count that as a reader: ${counted(spared, "metric")} that no reader names. ` +
+      "The saving of their series is predicted from the rules, and their samples are not counted.",
+  ];
 }
 
 /** A selector without a name may read any metric, and yet stands in no rule's way. */

@@ -21,12 +21,9 @@ const patternBytesMax = 3_000;
  * The number of series of each metric that is too large for one query.
  *
  * @param status - The data of `status/tsdb`, which the server takes from its index. It names the
- *   ten largest metrics. Any other has less than a tenth of the server's series.
+ *   ten largest metrics by default. Any other has less than a tenth of the server's series.
  */
 export function largeMetricsOf(status: ReturnType<typeof toFields>): ReadonlyMap<string, number> {
-  // Only VictoriaMetrics has this field. It streams its responses, and silently cuts a long list of
-  // values, whose other series no part would have.
-  if (status["totalSeries"] !== undefined) return new Map();
   const counts = listOf(status["seriesCountByMetricName"])
     .map(toFields)
     .map(({ name, value }) => [String(name), Number(value)] as const);

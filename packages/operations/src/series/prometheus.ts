@@ -3,7 +3,8 @@
  *
  * `/api/v1/series` lists every series of the last hours, whatever time it is asked for. So this
  * file runs instant queries instead, all for the same timestamp. There is one query per metric
- * name, and a large metric is read in parts, which bounds the server's memory.
+ * name, and a large metric is read in parts, which bounds the server's memory. Only a server that
+ * counts queries lists the metrics that no known reader has by `/api/v1/series`.
  */
 import { FingerprintSet } from "@quorate/encoding";
 import { parseFields, toFields } from "@quorate/platform";
@@ -15,6 +16,7 @@ import { Cadences } from "./cadences.ts";
 import { JsonItems } from "./json-items.ts";
 import { largeMetricsOf, type Part, partsOf } from "./metric-parts.ts";
 import { listOf, selectorOfName } from "./prometheus-forms.ts";
+import { countsQueries } from "./query-statistics.ts";
 import { type RemoteSource, requestTo } from "./remote-source.ts";
 import type { SeriesCollector } from "./series-collector.ts";
 
@@ -29,10 +31,13 @@ export const listingComment = "# quoratectl lists series\n";
 
 /** The request timeout is longer than Prometheus' own query timeout of two minutes. */
 export const timeoutMillis = 150_000;
+/** Has VictoriaMetrics' `status/tsdb` list as many metrics as it allows by default. */
+export const mostMetrics = ["topN", "1000"] as const;
 const queriesAtOnce = 3;
 const failuresMax = 20;
 /** How far back metric names are listed: longer than any lookback delta in use. */
 const recentSeconds = 3_600;
+const lookbackSeconds = 300;
 const heldCharactersMax = 64 * 1024 * 1024;
 
 /**
@@ -59,8 +64,12 @@ export async function readPrometheus(
   const names = Array.isArray(listed["data"]) ? listed["data"].map(String) : [];
   const external = await externalLabelsOf(source);
   series.externalLabels = external.map(({ name }) => name);
+  const isCounted = await countsQueries(source).catch(() => false);
   // Without these counts, each metric is read by one query.
-  const large = largeMetricsOf(await statusOf(source, "tsdb").catch(() => ({})));
+  const status = await statusOf(source, "tsdb", isCounted ? [mostMetrics] : []).catch(() =>
+    toFields({}),
+  );
+  const large = largeMetricsOf(status);
   series.cadences = new Cadences(async (query) => {
     const { data } = await ask(source, "query", parametersOf(query, seconds));
     return toFields(data)["result"];
@@ -77,17 +86,22 @@ export async function readPrometheus(
     const selection = Object.entries({ "match[]": selectorOfName(name, []), ...bounds });
     const list = async (path: string): Promise<readonly string[]> =>
       listOf((await ask(shared, path, selection))["data"]).map(String);
-    const count = large.get(name);
+    const isSpared = isCounted && name !== "up" && source.hasReader?.(name) !== true;
+    // Only VictoriaMetrics has `totalSeries`. It streams the response to a query, and silently cuts
+    // a long list of values, whose other series no part would have. But it limits `series`.
+    const count = isSpared || status["totalSeries"] === undefined ? large.get(name) : undefined;
     const among = isOnlySource ? new FingerprintSet() : undefined;
     for (const part of count === undefined ? [[]] : await partsOf(count, list)) {
       if (series.isFull) return;
-      const query = queryOf(name, alternatives, part);
-      await readVector(shared, query, { seconds, external, part, among }, series);
+      const selectors = selectorsOf(name, alternatives, part);
+      const listing = { seconds, external, part, among };
+      if (isSpared) await readIndex(shared, selectors, listing, series);
+      else await readVector(shared, selectors.join(" or "), listing, series);
     }
   };
   const work = async (): Promise<void> => {
     for (const name of queue) {
-      if (queryOf(name, alternatives, []) === "" || series.isFull) continue;
+      if (selectorsOf(name, alternatives, []).length === 0 || series.isFull) continue;
       await readMetric(name).catch((error: unknown) => {
         // A server refuses the query for a very large metric, for example. Many failures are the
         // server's own.
@@ -181,8 +195,14 @@ export async function settingsOf(source: RemoteSource): Promise<Fields> {
 }
 
 /** The data of a page of Prometheus' status. Empty if the server does not show that page. */
-export async function statusOf(source: RemoteSource, page: string): Promise<Fields> {
-  const { body } = await request(requestTo(source, `api/v1/status/${page}`, [], timeoutMillis));
+export async function statusOf(
+  source: RemoteSource,
+  page: string,
+  parameters: Parameters = [],
+): Promise<Fields> {
+  const { body } = await request(
+    requestTo(source, `api/v1/status/${page}`, parameters, timeoutMillis),
+  );
   return toFields(parseFields(body)["data"]);
 }
 
@@ -190,18 +210,15 @@ function parametersOf(query: string, seconds: number): Parameters {
   return Object.entries({ query: listingComment + query, time: String(seconds) });
 }
 
-/**
- * The query for the selected series in a part of a metric; empty if the selectors exclude its name.
- */
-function queryOf(
+/** The selectors of the chosen series in a part of a metric; none if its name is excluded. */
+function selectorsOf(
   name: string,
   alternatives: readonly (readonly LabelMatcher[])[],
   part: Part,
-): string {
+): readonly string[] {
   return alternatives
     .filter((matchers) => matchers.every((each) => each.label !== "__name__" || each.matches(name)))
-    .map((matchers) => selectorOfName(name, [...matchers, ...part]))
-    .join(" or ");
+    .map((matchers) => selectorOfName(name, [...matchers, ...part]));
 }
 
 /** What {@link readVector} needs to know beside the query. */
@@ -210,6 +227,27 @@ interface Listing {
   readonly external: readonly Tag[];
   readonly part: Part;
   readonly among: FingerprintSet | undefined;
+}
+
+/** Reads the series that VictoriaMetrics has had on a day, without touching their samples. */
+async function readIndex(
+  source: RemoteSource,
+  selectors: readonly string[],
+  { seconds, among }: Listing,
+  series: SeriesCollector,
+): Promise<void> {
+  const { data } = await ask(source, "series", [
+    ...selectors.map((selector) => ["match[]", selector] as const),
+    ...Object.entries({ start: String(seconds - lookbackSeconds), end: String(seconds) }),
+  ]);
+  for (const each of listOf(data)) {
+    if (series.isFull) return;
+    series.add(prometheusMetric(labelsOf(toFields(each))), undefined, among);
+  }
+}
+
+function labelsOf(metric: Fields): Tag[] {
+  return Object.entries(metric).map(([name, value]) => ({ name, value: String(value) }));
 }
 
 async function readVector(
@@ -226,9 +264,8 @@ async function readVector(
   for await (const piece of text) {
     for (const item of items.take(piece)) {
       const { metric, histogram } = parseFields(item);
-      const labels: Tag[] = [];
       const own = toFields(metric);
-      for (const [name, value] of Object.entries(own)) labels.push({ name, value: String(value) });
+      const labels = labelsOf(own);
       if (labels.length === 0) throw failure(source, `a result of ${query} has no labels`);
       series.cadences?.add(String(own["__name__"]), String(own["job"] ?? ""), labels, part);
       for (const label of external) if (own[label.name] === undefined) labels.push(label);

@@ -5,7 +5,15 @@ import type { Tag } from "@quorate/rules";
 import { OperationError } from "../io/operation-error.ts";
 import { request } from "../io/http-request.ts";
 import { listOf, selectorOfName } from "./prometheus-forms.ts";
-import { ask, checked, listingComment, statusOf, timeoutMillis } from "./prometheus.ts";
+import {
+  ask,
+  checked,
+  listingComment,
+  mostMetrics,
+  statusOf,
+  timeoutMillis,
+} from "./prometheus.ts";
+import { countsQueries } from "./query-statistics.ts";
 import { type RemoteSource, requestTo } from "./remote-source.ts";
 
 const warningsMax = 10;
@@ -105,10 +113,20 @@ export class RangeQueries {
 
   /** The numbers of series of the largest metrics; none if the server does not say. */
   async largestMetrics(): Promise<ReadonlyMap<string, number>> {
-    const listed = listOf((await statusOf(this.#source, "tsdb"))["seriesCountByMetricName"]).map(
-      toFields,
-    );
-    return new Map(listed.map(({ name, value }) => [String(name), Number(value)]));
+    return sizesOf(await statusOf(this.#source, "tsdb"));
+  }
+
+  /** The numbers of series that VictoriaMetrics' index has of some metrics on the day of a time. */
+  async indexedSeries(selector: string, atMillis: number): Promise<ReadonlyMap<string, number>> {
+    const date = new Date(atMillis).toISOString().slice(0, 10);
+    const selection = Object.entries({ "match[]": this.#narrowed(selector), date });
+    const { data } = await ask(this.#source, "status/tsdb", [...selection, mostMetrics]);
+    return sizesOf(toFields(data));
+  }
+
+  /** Whether the server would take our queries for those of a reader. */
+  async countsQueries(): Promise<boolean> {
+    return await countsQueries(this.#source);
   }
 
   async version(): Promise<string | undefined> {
@@ -171,6 +189,11 @@ export class RangeQueries {
     const all = [curve(values), curve(histograms, "count"), curve(histograms, "sum")];
     return all.filter(({ points }) => points.length > 0);
   }
+}
+
+function sizesOf(status: ReturnType<typeof toFields>): ReadonlyMap<string, number> {
+  const listed = listOf(status["seriesCountByMetricName"]).map(toFields);
+  return new Map(listed.map(({ name, value }) => [String(name), Number(value)]));
 }
 
 /** A series counts for five minutes after its last sample. */

@@ -21,6 +21,8 @@ export interface RemoteSource {
   readonly signal: AbortSignal;
   /** The time whose series are read from a Prometheus. @default the server's present */
   readonly atMillis?: number;
+  /** Whether a known reader names a metric. A server that counts queries gets none for others. */
+  readonly hasReader?: (metric: string) => boolean;
   /** Awaited before each query, to keep to a rate. */
   readonly waitForTurn?: () => Promise<void>;
   /** Gets a sentence whenever a request must wait, and at intervals during long work. */

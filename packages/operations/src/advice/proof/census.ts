@@ -1,6 +1,13 @@
 /** Counts the series of each metric on both servers, to find what has changed and what is large. */
-import { type Allowance, literalPattern, type Sides } from "@quorate/rule-tools";
+import {
+  type Allowance,
+  literalPattern,
+  type PlacedExpression,
+  type Sides,
+  storedNamesOf,
+} from "@quorate/rule-tools";
 import type { RangeQueries } from "../../series/range-queries.ts";
+import { readersOf } from "./readers.ts";
 
 /** The two servers that are compared. */
 export type Servers = Readonly<Record<keyof Sides, RangeQueries>>;
@@ -9,11 +16,16 @@ export type Servers = Readonly<Record<keyof Sides, RangeQueries>>;
 export type Counts = Readonly<Record<keyof Sides, number>>;
 
 /** The counts of each metric that either server has. */
-export type Census = ReadonlyMap<string, Counts & Renamed>;
+export type Census = ReadonlyMap<string, Counts & Remarks>;
 
-interface Renamed {
+interface Remarks {
   /** The name under which the aggregated side has one series for each, if that is another. */
   readonly storedAs?: string;
+  /**
+   * Whether the aggregated side was not queried for it, because no reader has it and a server
+   * counts queries. Its count there is supposed.
+   */
+  readonly isSpared?: boolean;
 }
 
 /** One query counts several metrics, up to this length of their names and this many series. */
@@ -41,14 +53,30 @@ export function probesOf(range: Allowance): Allowance {
 }
 
 /** @throws {@link OperationError} if a server fails. */
-export async function takeCensus(servers: Servers, range: Allowance): Promise<Census> {
+export async function takeCensus(
+  servers: Servers,
+  expressions: readonly PlacedExpression[],
+  range: Allowance,
+): Promise<Census> {
   const probes = probesOf(range);
+  const sent = new Set(await servers.raw.metricNames(probes));
+  const stored = new Set(await servers.aggregated.metricNames(probes));
+  const isRawCounted = await servers.raw.countsQueries();
+  const isCounted = isRawCounted || (await servers.aggregated.countsQueries());
+  const spared = isCounted ? unreadOf(sent, stored, expressions) : new Set<string>();
+  const indexed = isRawCounted ? sent.intersection(spared) : new Set<string>();
   const [raw, aggregated] = await Promise.all([
-    countSeries(servers.raw, probes),
-    countSeries(servers.aggregated, probes),
+    countSeries(servers.raw, [...sent.difference(indexed)], probes),
+    countSeries(servers.aggregated, [...stored.difference(spared)], probes),
   ]);
+  for (const batch of batchesOf([...indexed], new Map()))
+    for (const [name, count] of await servers.raw.indexedSeries(
+      selectorOfNames(batch),
+      probes.endMillis,
+    ))
+      raw.set(name, new Map([[probes.endMillis, count]]));
   const stopped = await stoppedOf(servers, [...aggregated.keys()], range);
-  const census = new Map<string, Counts>();
+  const census = new Map<string, Counts & Remarks>();
   for (const name of new Set([...raw.keys(), ...aggregated.keys()])) {
     const all: Counts[] = [];
     for (let at = probes.startMillis; at <= probes.endMillis; at += probes.stepMillis)
@@ -57,9 +85,31 @@ export async function takeCensus(servers: Servers, range: Allowance): Promise<Ce
         aggregated: stopped.has(name) ? 0 : (aggregated.get(name)?.get(at) ?? 0),
       });
     const counts = all.findLast(isChanged) ?? all.findLast((each) => each.raw > 0);
-    if (counts !== undefined) census.set(name, counts);
+    if (counts === undefined) continue;
+    const parts = storedNamesOf(name).filter((part) => !sent.has(part) && stored.has(part));
+    // A histogram whose parts are read under the store's names is counted by those.
+    const isSpared = spared.has(name) && parts.every((part) => spared.has(part));
+    const isListed = stored.has(name) || parts.length > 0;
+    census.set(
+      name,
+      isSpared ? { ...counts, aggregated: isListed ? counts.raw : 0, isSpared } : counts,
+    );
   }
   return census;
+}
+
+/** The metrics that no reader has. `up` is needed anyway, and so is the count of a read histogram. */
+function unreadOf(
+  sent: ReadonlySet<string>,
+  stored: ReadonlySet<string>,
+  expressions: readonly PlacedExpression[],
+): ReadonlySet<string> {
+  const names = sent.union(stored);
+  const read = new Set(readersOf(expressions, [...names]).flatMap(({ metrics }) => [...metrics]));
+  const counts = [...sent]
+    .filter((name) => storedNamesOf(name).some((part) => read.has(part) && !sent.has(part)))
+    .map((name) => `${name}_count`);
+  return names.difference(new Set(["up", ...read, ...counts]));
 }
 
 export function isChanged(counts: Counts | undefined): boolean {
@@ -79,10 +129,10 @@ export function sumOf(census: Census, names: Iterable<string>): Counts {
 /** @returns For each metric, the number of its series by time. */
 async function countSeries(
   server: RangeQueries,
+  names: readonly string[],
   probes: Allowance,
-): Promise<ReadonlyMap<string, ReadonlyMap<number, number>>> {
+): Promise<Map<string, ReadonlyMap<number, number>>> {
   const counts = new Map<string, ReadonlyMap<number, number>>();
-  const names = await server.metricNames(probes);
   for (const batch of batchesOf(names, await server.largestMetrics())) {
     const query = `count by (__name__) (${selectorOfNames(batch)})`;
     for (const { labels, points } of await server.ask(query, probes))

@@ -4,7 +4,7 @@ import { selectorOfName } from "../../series/prometheus-forms.ts";
 import { refusalOf } from "../../series/range-queries.ts";
 import { type Census, type Counts, probesOf, type Servers } from "./census.ts";
 
-/** The samples a minute of each metric on each server. */
+/** The samples a minute on each server, of each metric that is not spared. */
 export type SampleRates = ReadonlyMap<string, Counts>;
 
 /** The most metrics in one query, which must fit into a URL, and the most series. */
@@ -18,9 +18,10 @@ const longestWindowMillis = 300_000;
  */
 export async function sampleRatesOf(
   servers: Servers,
-  census: Census,
+  all: Census,
   range: Allowance,
 ): Promise<SampleRates | string> {
+  const census = new Map([...all].filter(([, { isSpared }]) => !isSpared));
   const { endMillis } = probesOf(range);
   const windowMillis = Math.min(longestWindowMillis, endMillis - range.startMillis);
   const instant = { ...range, startMillis: endMillis, endMillis };

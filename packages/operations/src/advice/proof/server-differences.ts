@@ -34,7 +34,11 @@ export async function serverDifferencesOf(
     if (!isChanged(counts) || causes.some(({ metrics }) => metrics.has(metric))) continue;
     let setting = "write_relabel_configs, or a rule that is in force but not in the file";
     if (counts.aggregated > counts.raw) setting = "another sender writes to the aggregated side";
-    else if (probed++ < probedMax && (await hasHistograms(metric, servers, range)))
+    else if (
+      !counts.isSpared &&
+      probed++ < probedMax &&
+      (await hasHistograms(metric, servers, range))
+    )
       setting = "send_native_histograms, or the receiver does not take native histograms";
     differences.push({ metric, raw: counts.raw, aggregated: counts.aggregated, setting });
   }

@@ -44,6 +44,14 @@ interface RulesRequest {
   readonly range: Allowance;
 }
 
+/** The result of {@link subjectsOfRules}. */
+interface RuleSubjects {
+  readonly subjects: readonly Subject[];
+  /** The census with what the rules leave of the spared metrics. */
+  readonly census: Census;
+  readonly warnings: readonly string[];
+}
+
 /** What the dry run has seen of a rule. */
 interface Reach {
   readonly metrics: Set<string>;
@@ -63,10 +71,9 @@ interface Reach {
 const queryOffsetMillis = 86_400_000;
 
 /** Has the dry run go through the raw series of the metrics that the rules match. */
-export async function subjectsOfRules(
-  request: RulesRequest,
-): Promise<{ readonly subjects: readonly Subject[]; readonly warnings: readonly string[] }> {
-  const { files, census, range } = request;
+export async function subjectsOfRules(request: RulesRequest): Promise<RuleSubjects> {
+  const { files, range } = request;
+  const census = new Map(request.census);
   const aggregations = files.flatMap(({ rules }) => rules.aggregationRules ?? []);
   const selectors = new Map(aggregations.map(({ name, filter }) => [name, parseSelector(filter)]));
   // The filters of M3's rules do not say which metrics they match.
@@ -130,10 +137,12 @@ export async function subjectsOfRules(
       previous = input;
     },
   });
+  predictSpared(census, [...reaches.values()], replaced);
   const gaps = result.unchecked.filter(({ kind }) => kind === "missing-series");
   const broken = new Map(result.expressions?.broken.map((each) => [keyOf(each), each.reasons]));
   const lacking = new Map<Reach | undefined, string | undefined>();
-  for (const reach of reaches.values()) lacking.set(reach, await lackingLabelOf(reach, request));
+  for (const reach of reaches.values())
+    lacking.set(reach, await lackingLabelOf(reach, { ...request, census }));
   const subjects = result.rules.map((rule): Subject => {
     const { name, matches, makes } = rule;
     const reach = reaches.get(ruleKeyOf(rule));
@@ -187,8 +196,28 @@ export async function subjectsOfRules(
     replaced.keys().filter((name) => (replaced.get(name) ?? 0) >= sumOf(census, [name]).raw),
   );
   for (const rule of files.flatMap(({ rules }) => rules.thinningRules ?? []))
-    subjects.push(subjectOfThinning(rule, { ...request, matched, taken }));
-  return { subjects, warnings: gaps.map(({ message }) => message) };
+    subjects.push(subjectOfThinning(rule, { ...request, census, matched, taken }));
+  return { subjects, census, warnings: gaps.map(({ message }) => message) };
+}
+
+/** Gives the spared metrics the counts that the dry run predicts, and so their unread results. */
+function predictSpared(
+  census: Map<string, NonNullable<ReturnType<Census["get"]>>>,
+  reaches: readonly Reach[],
+  replaced: ReadonlyMap<string, number>,
+): void {
+  const hasSpared = ({ metrics }: Reach): boolean =>
+    [...metrics].some((name) => census.get(name)?.isSpared);
+  const results = Map.groupBy(
+    reaches.flatMap((reach) => [...reach.results.values()]),
+    ({ name }) => name,
+  );
+  for (const name of new Set(reaches.filter(hasSpared).flatMap(({ metrics }) => [...metrics]))) {
+    const { raw, isSpared } = census.get(name) ?? { raw: 0, isSpared: true };
+    const passed = Math.max(0, raw - (replaced.get(name) ?? 0));
+    if (isSpared)
+      census.set(name, { raw, aggregated: passed + (results.get(name)?.length ?? 0), isSpared });
+  }
 }
 
 /** Whether no series, today's or a later one, can meet both lists of conditions. */
@@ -225,6 +254,7 @@ async function lackingLabelOf(
   };
   const hasFewer = sumOf(census, labels.keys()).aggregated < results.size;
   for (const [metric, kept] of labels) {
+    if (census.get(metric)?.isSpared) continue;
     const name = census.get(metric)?.storedAs ?? metric;
     const listed = await aggregated.labelNames(name, range);
     for (const label of kept) {

@@ -47,7 +47,8 @@ export function subjectOfThinning(rule: ThinningDefinition, request: ThinningReq
     return why && `${use.text} ${why}`;
   };
   const own = metrics.filter((name) => !matched.has(name) && !isChanged(census.get(name)));
-  const whole = own.filter(
+  const counted = own.filter((name) => !census.get(name)?.isSpared);
+  const whole = counted.filter(
     (name) => filter.matches({ name, labels: [] }) && !except.some((each) => each.admitsName(name)),
   );
   const { raw: series } = sumOf(census, own);
@@ -59,7 +60,12 @@ export function subjectOfThinning(rule: ThinningDefinition, request: ThinningReq
     after: series,
     ...(rates && { samples: rates }),
     keepsSeries: true,
-    whyNotInForce: whyNotInForce(whole.length > 0 ? whole : own, whole.length > 0, rule, request),
+    whyNotInForce: whyNotInForce(
+      whole.length > 0 ? whole : counted,
+      whole.length > 0,
+      rule,
+      request,
+    ),
     selects,
     whyBroken: ({ uses = [] }) => uses.filter(selects).map(whyBroken).find(Boolean),
     isAnalyzed: ({ uses }) => uses !== undefined,
