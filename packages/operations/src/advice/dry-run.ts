@@ -14,6 +14,7 @@ import {
   EffectTally,
   ExpressionCheck,
   type ExpressionReport,
+  type PlacedExpression,
   type SeriesList,
 } from "@quorate/rule-tools";
 import {
@@ -44,6 +45,7 @@ import { withReaders } from "./query-counts.ts";
 import type { FoundExpressions } from "./read-expressions.ts";
 import { type Namespaces, type RuleCount, RuleCounts, type RuleName } from "./rule-counts.ts";
 import { compileStored } from "./rule-source.ts";
+import { StoredHistograms } from "./stored-histograms.ts";
 import { ThinningCheck } from "./thinning-check.ts";
 import type { DryRunWarning } from "./warning.ts";
 
@@ -154,6 +156,7 @@ export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
   const check = all && new ExpressionCheck(all, checkOptions);
   const [known, coming] = [documentsOf(before), documentsOf(after)];
   const thinning = ThinningCheck.of(all ?? [], known, coming, scrapeIntervalMillis);
+  const histograms = new StoredHistograms();
   let thinned = 0;
   const tally = new EffectTally(request.maxIds);
   const counts = new RuleCounts(before, after, options);
@@ -172,6 +175,7 @@ export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
     passed.add(metric, current);
     doubts.add(metric, current);
     check?.add(metric, old, current);
+    if (check !== undefined) histograms.add(metric, type, old, current);
     thinning?.add(metric, old, current);
     if (current.thinnedMillis !== undefined) thinned += 1;
     inputs.add(metric, current);
@@ -182,14 +186,16 @@ export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
   });
   const { cadences, warnings: late } = await inputs.finish(summary);
   const effect = tally.finish();
-  const checked = check?.report({
+  const findings: Parameters<ExpressionCheck["report"]>[0] = {
     ...effect,
     cadences,
     predict: (metric, readAs) => {
       const type = summary.types.typeOf(metric.name) ?? typeOfName(metric.name) ?? readAs;
       return [predict(before, metric, options, type), predict(after, metric, options, type)];
     },
-  });
+  };
+  const checked =
+    check && withBroken(check.report(findings), histograms.broken(all, checkOptions, findings));
   const report = checked && settings.passesOriginals ? withThinning(checked, thinning) : checked;
   const namespaces = files.map(({ namespace }) => namespace);
   const overflowing = [...effect.after.overflowing.values()].reduce((sum, each) => sum + each, 0);
@@ -232,7 +238,17 @@ function documentsOf(namespaces: Namespaces): RulesByNamespace {
 }
 
 function withThinning(report: ExpressionReport, thinning?: ThinningCheck): ExpressionReport {
-  const broken = thinning?.withBroken(report.broken) ?? report.broken;
+  return withBroken(
+    { ...report, broken: [] },
+    thinning?.withBroken(report.broken) ?? report.broken,
+  );
+}
+
+/** Adds broken readers. One that is listed already keeps its reasons. */
+function withBroken(report: ExpressionReport, more: ExpressionReport["broken"]): ExpressionReport {
+  const keyOf = (each: PlacedExpression): string => `${expressionSource(each)} ${each.text}`;
+  const known = new Set(report.broken.map(keyOf));
+  const broken = [...report.broken, ...more.filter((each) => !known.has(keyOf(each)))];
   return { ...report, broken, affected: Math.max(report.affected, broken.length) };
 }
 

@@ -51,7 +51,7 @@ export async function nativeNamesOf(
  */
 export function withNativeNames(
   expression: PlacedExpression,
-  { histograms }: NativeNames,
+  { histograms }: Pick<NativeNames, "histograms">,
 ): PlacedExpression {
   const text = expression.text.replace(/[\w:.]+/g, (word) => histograms.get(word) ?? word);
   return { ...expression, text };
