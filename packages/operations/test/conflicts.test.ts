@@ -58,6 +58,17 @@ test("the check of readers finds what a reader needs of a rule, and the mend end
     ["{ match: a, replicaLabel: replica }", "a"],
     [`{ match: 'a{job="db"}', without: [pod] }`, 'a{job=~"api|web"}'],
     [jobs, "sum by (job, pod) (a)", 'a labels pod: Let the rule "r" keep pod.'],
+    [jobs, 'sum by (to) (label_replace(a, "to", "$1", "job", "(.*)"))'],
+    [
+      jobs,
+      'sum by (to) (label_replace(a, "to", "$1", "pod", "(.*)"))',
+      'a labels pod: Let the rule "r" keep pod.',
+    ],
+    [
+      jobs,
+      'sum by (to) (label_replace(a{to=~"$to"}, "to", "$1", "job", "(.*)"))',
+      'a labels to: Delete the rule "r".',
+    ],
     [jobs, "sum without (pod) (a)", 'a labels : Let the rule "r" keep the other labels.'],
     ["{ name: r, match: a or b, by: [] }", "a", 'a labels : Let the rule "r" leave out a.'],
     [drop("a"), 'a{code=~"5.."}', 'a metric : Delete the rule "d".'],

@@ -174,9 +174,8 @@ function seriesFor(
   const bare = seriesMatching(matchers, name);
   if (bare === undefined || (name !== undefined && bare.name !== name)) return undefined;
   const aggregate = "aggregate" in rule ? rule.aggregate : undefined;
-  // That a reader writes a label is no sign that the series have it. A rule with `by` would remove
-  // the label unseen, and the reader may need it elsewhere, so there it is still supposed.
-  const made = aggregate?.grouping === "without" ? (use.madeLabels ?? []) : [];
+  // That a reader writes a label is no sign that the series have it.
+  const made = aggregate === undefined ? [] : (use.madeLabels ?? []);
   const isRead = (label: string): boolean =>
     !made.includes(label) || isSeen?.(bare.name, label) === true;
   const mentioned = new Set([

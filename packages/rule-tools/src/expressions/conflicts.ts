@@ -169,7 +169,9 @@ function missesOf(harm: Harm): readonly Miss[] {
     const loss = isReplaced ? "values" : sparesSome(harm) ? "series" : "metric";
     return [{ ...miss, loss, needed: except([]) }];
   }
-  const needed = neededOf(rule, reader);
+  // The reader writes these labels itself.
+  const made = (use.madeLabels ?? []).filter((label) => !labelOf(series, label));
+  const needed = difference(neededOf(rule, reader), only(use.labels.kind === "only" ? made : []));
   const { range } = use.reading;
   const rangeMillis =
     range === undefined ? Infinity : durationMillis(range, use.timing, scrapeIntervalMillis);

@@ -330,7 +330,7 @@ class Walk {
     const right = children.at(-1);
     const clause = node.getChild("MatchingModifierClause");
     const matched = this.#groupsOf(clause, clause?.getChild("On") ? "only" : "except");
-    const joined = { ...demand, labels: union(demand.labels, matched) };
+    const joined = { ...alsoReading(demand, matched), labels: union(demand.labels, matched) };
     const each = blocked(demand, `"${operator}"`);
     if (operator === "and" || operator === "unless") {
       this.visit(left, joined);
@@ -412,7 +412,7 @@ class Walk {
     const shown = intersection(demand.labels, this.#shownOf(node));
     const bound = union(difference(demand.labels, shown), only(chosen));
     this.uses.set(node.from, {
-      ...demand,
+      ...alsoReading(demand, only(named)),
       ...(!named.some(isVariable) && { folding: { shown, bound } }),
       text: syntax.textOf(node).replaceAll(variableName, "$…").replace(/\s+/g, " "),
       matchers,
@@ -535,6 +535,12 @@ function blocked({ reading, merge, obstacle }: Demand, name: string): Demand {
 function through(demand: Demand, merges: readonly Merge[], name: string): Demand {
   const isKept = ["presence", "count", ...merges].includes(demand.merge);
   return isKept ? overwriting(demand, [nameLabel]) : blocked(demand, name);
+}
+
+/** A label that is read before it is written is one that the series have. */
+function alsoReading(demand: Demand, labels: LabelSet): Demand {
+  const madeLabels = demand.madeLabels?.filter((label) => !hasLabel(labels, label));
+  return { ...demand, ...(madeLabels && { madeLabels }) };
 }
 
 function overwriting(demand: Demand, labels: readonly string[]): Demand {
