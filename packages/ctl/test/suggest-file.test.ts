@@ -97,6 +97,19 @@ test("a new panel loosens the rule, and a deleted one tightens it again", async 
   }
 });
 
+test("a changed rule loses its old figures, also where the new ones cannot be counted", async () => {
+  const text = await first(shop);
+  const savingsAfter = async (old: string, world: World): Promise<unknown> =>
+    (await next(old, world)).stdout.match(/(?<=^ +# )Saves [^:.]+/gm);
+  assert.match(text, /# Saves 39/);
+  const panels = [total, by("node")];
+  assert.deepEqual(await savingsAfter(text, { series: raw, panels }), ["Saves 20"]);
+  assert.deepEqual(await savingsAfter(text, { series: summed, panels }), ["Saves series"]);
+  const series = pods('orders_total{job="shop",pod_ip="%"}');
+  for (const old of [text, text.replace(/match: orders_total/, "$& or carts_total")])
+    assert.deepEqual(await savingsAfter(old, { ...shop, series }), ["Saves series"], old);
+});
+
 test("a rule goes if a panel needs all its series, and comes back without that panel", async () => {
   const { stdout, stderr } = await next(await first(shop), { ...shop, panels: [by("pod")] });
   assert.match(stdout, /^rules: \[\]$/m);

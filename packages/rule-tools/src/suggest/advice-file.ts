@@ -100,6 +100,7 @@ function ruleText(suggestion: Suggestion): string {
 export const writtenComment: RegExp = new RegExp(
   `^(?:${[
     "Saves \\d",
+    "Saves series\\. ",
     "Read by .*\\)$",
     "Read by \\S+$",
     "and (?:by )?\\d+ more",
@@ -116,6 +117,10 @@ export const writtenComment: RegExp = new RegExp(
     "A sum of native histograms",
   ].join("|")})`,
 );
+
+/** The first line of the comment above a rule that was changed without a view of its inputs. */
+export const uncountedSaving =
+  "Saves series. Those that were read, behind the rule, do not show how many.";
 
 /** The lines of the comment above a suggested rule. The first states its saving. */
 export function commentOn(suggestion: Omit<Suggestion, "metric" | "names" | "rule">): string[] {

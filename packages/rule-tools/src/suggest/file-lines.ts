@@ -20,7 +20,7 @@ export interface Item extends Span {
 const commentStart = /^\s*(?:#|\/\/) ?/;
 
 /** Matches the comment that marks an item as `suggest`'s own. */
-export const savingComment: RegExp = /^Saves \d/;
+export const savingComment: RegExp = /^Saves (?:\d|series\. )/;
 
 /** The text of a line that is only a comment; undefined for any other. */
 export function commentOf(line: string): string | undefined {

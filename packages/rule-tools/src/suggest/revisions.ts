@@ -8,7 +8,7 @@
 import { compareUtf8 } from "@quorate/encoding";
 import { type AggregationDefinition, type LabelMatcher, parseSelector } from "@quorate/rules";
 import { seriesMatching } from "../expressions/supposed-series.ts";
-import { commentOn } from "./advice-file.ts";
+import { commentOn, uncountedSaving } from "./advice-file.ts";
 import type { Suggestion } from "./advice.ts";
 import { isWorthSaving } from "./family-rule.ts";
 import { savingComment } from "./file-lines.ts";
@@ -99,9 +99,7 @@ function neededFor(own: OwnRule): Revision | undefined {
     return { ...base, action: "remove", reason, savedSeries, after: [] };
   }
   const counts = { series: next.series, seriesAfter: next.seriesAfter };
-  const [saving = ""] = now.seesInputs
-    ? commentOn({ ...counts, readBy: [] })
-    : own.comment.filter((line) => savingComment.test(line));
+  const [saving = ""] = now.seesInputs ? commentOn({ ...counts, readBy: [] }) : [uncountedSaving];
   const rest = own.comment.filter((line) => !/^(?:Saves|NOTHING KNOWN) /.test(line));
   const comment = new Set([saving, ...mend.readBy.map((place) => `Read by ${place}`), ...rest]);
   return {
@@ -185,10 +183,10 @@ function withUnseenLabels(
   own: readonly OwnRule[],
   seen: ReadonlySet<string>,
 ): CommentedRule {
-  const comment = commentOn(fresh);
-  if (isDrop(fresh.rule)) return { rule: fresh.rule, comment };
   const old = own.filter(({ rule }) => !isDrop(rule) && overlap(rule, fresh.rule));
   const isBehind = old.some((each) => !each.yield.seesInputs);
+  const comment = isBehind ? withoutFigures(commentOn(fresh)) : commentOn(fresh);
+  if (isDrop(fresh.rule)) return { rule: fresh.rule, comment };
   const labels = old
     .flatMap(({ rule }) => (rule.aggregate.grouping === "without" ? rule.aggregate.labels : []))
     .filter((label) => !seen.has(label));
@@ -223,7 +221,13 @@ function withFurtherLabels(own: OwnRule, fresh: readonly Suggestion[]): Commente
     .flatMap(({ rule }) => rule.aggregate.labels)
     .filter((label) => !labels.includes(label));
   const isSame = isDrop(own.rule) || grouping === "by" || further.length === 0;
-  return { rule: isSame ? own.rule : without(own.rule, further), comment: own.comment };
+  if (isSame && own.mend === undefined) return own;
+  const comment = withoutFigures(own.comment);
+  return { rule: isSame ? own.rule : without(own.rule, further), comment };
+}
+
+function withoutFigures(comment: readonly string[]): readonly string[] {
+  return comment.map((line) => (savingComment.test(line) ? uncountedSaving : line));
 }
 
 function without(rule: AggregationDefinition, further: readonly string[]): AggregationDefinition {
