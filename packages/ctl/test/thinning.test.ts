@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { connect } from "@quorate/client";
 import { saveReaders } from "@quorate/operations";
+import { parseRules } from "@quorate/rules";
 import { startMemberInProcess } from "../../../test/support/member-in-process.ts";
 import { atStore } from "./at-store.ts";
 
@@ -85,4 +86,15 @@ test("refresh and the doctor name a reader that comes after the thinning rule", 
     assert.match(text, /the thinning rule takes away.*Late.*late_total has a range of 120s/s);
   for (const text of await reports("rate(late_total[5m])"))
     assert.doesNotMatch(text, /late_total|takes away/);
+});
+
+test("rules mend gives a reader its samples, and keeps the other exceptions", async () => {
+  const text = 'rate(later_total{job="a"}[2m])';
+  const late = [{ file: "later.json", line: 1, place: "Later", text }];
+  await saveReaders(client, { ...source, name: "later", expressions: late });
+  assert.match((await run("doctor")).stdout, /later_total.*\$ quoratectl rules mend default/s);
+  await ok("rules mend default");
+  const [{ thinningRules = [] } = {}] = parseRules(await ok("rules get default"));
+  assert.deepEqual(thinningRules[0]?.thinning.except, [...needed, 'later_total{job="a"}']);
+  assert.match((await run("rules mend default")).stderr, /Nothing to mend/);
 });

@@ -5,6 +5,7 @@ import {
   checkReaders,
   cutOverEffectsOnAlerts,
   describeLoss,
+  firstOf,
   forgetReaders,
   forgetUpload,
   foundOf,
@@ -22,6 +23,7 @@ import {
 } from "@quorate/operations";
 import { HttpError, type Route } from "@quorate/http";
 import { RuleStore } from "@quorate/rule-store";
+import { defaultNamespace } from "@quorate/rules";
 import { z } from "zod";
 import type { Price, ReadersView } from "../api.ts";
 import type { Endpoints } from "./endpoint.ts";
@@ -136,7 +138,7 @@ type Found = Pick<ReadersView, "conflicts" | "unchecked">;
 
 async function compare(stored: StoredRules, readers: StoredReaders): Promise<Found> {
   if (readers.sources.length === 0) return { conflicts: [], unchecked: [] };
-  const { conflicts, unchecked } = checkReaders(stored, foundOf(readers).expressions, {
+  const { conflicts, unchecked, thinning } = checkReaders(stored, foundOf(readers).expressions, {
     timing: readers.timing,
   });
   const byRule = new Map<object, Found["conflicts"][number]>();
@@ -149,6 +151,19 @@ async function compare(stored: StoredRules, readers: StoredReaders): Promise<Fou
       isPartial: isPartial && each.loss === "series",
       losses: [...losses, { loss: describeLoss(each), readers: readerNames(each) }],
       mend: each.mend.sentence,
+    });
+  }
+  if (thinning !== undefined) {
+    const { name } = thinning.mended;
+    byRule.set(thinning, {
+      namespace: defaultNamespace,
+      version: stored.get(defaultNamespace)?.version ?? 0,
+      rule: name,
+      isPartial: false,
+      losses: [
+        { loss: `the rule "${name}" leaves too few samples`, readers: readerNames(thinning) },
+      ],
+      mend: `Let the rule "${name}" leave out ${firstOf(thinning.exceptions, 3).join(", ")}.`,
     });
   }
   return { unchecked, conflicts: [...byRule.values()] };

@@ -37,7 +37,9 @@ async function start(context: TestContext) {
   };
   const apply = (text: string, version: number, more = {}): Promise<string> =>
     post("apply", { namespace: "default", text, version, reason: "", ...more });
-  return { client, post, apply };
+  const get = async (path: string): Promise<string> =>
+    (await fetch(`http://127.0.0.1:${port}/console/api/rules/${path}`)).text();
+  return { client, get, post, apply };
 }
 
 function dashboard(expr: string): { name: string; text: string } {
@@ -111,4 +113,15 @@ test("the usual settings replace stored ones, but are not stored in place of non
     scrapeIntervalMillis: 15_000,
     queryOffsetMillis: 0,
   });
+});
+
+test("a reader that the thinning rule breaks is a conflict, and can be mended", async (context) => {
+  const { get, post, apply } = await start(context);
+  assert.match(await apply("thinning: [{ interval: 1m }]", 0), /^200/);
+  await post("readers", { dashboards: [dashboard("rate(fast_total[1m])")] });
+  const { conflicts } = JSON.parse(await get("readers"));
+  const [{ namespace, version, rule, mend }] = conflicts;
+  assert.equal(mend, 'Let the rule "thinning" leave out fast_total.');
+  assert.match(await post("mend", { namespace, version, rule }), /^200 .*"isWritten":true/);
+  assert.deepEqual(JSON.parse(await get("readers")).conflicts, []);
 });

@@ -1,5 +1,11 @@
 /** Finds the dashboards, alerts and queries that stored rules break, and the rules that do it. */
-import { type Conflict, conflictsOf, type Harm, type PlacedExpression } from "@quorate/rule-tools";
+import {
+  type Conflict,
+  conflictsOf,
+  type Harm,
+  type PlacedExpression,
+  placeOf,
+} from "@quorate/rule-tools";
 import { definitionsOf, type RuleDifference, type RuleSet, sameName } from "@quorate/rules";
 import type { ReaderTiming } from "../readers/timing.ts";
 import {
@@ -12,7 +18,7 @@ import {
 } from "../readers/reader-check.ts";
 import type { LabelTest } from "../readers/supposed-inputs.ts";
 import type { StoredRules } from "../rules/namespaces.ts";
-import { thinnedReaders } from "./thinning-check.ts";
+import { type ThinningConflict, thinningConflictOf } from "./thinning-check.ts";
 
 export type { Conflict };
 
@@ -41,6 +47,7 @@ export interface CheckedReaders {
 export interface CheckedStoredRules extends CheckedReaders {
   /** The readers that the thinning rule breaks, each as `place: reason`. */
   readonly thinned: readonly string[];
+  readonly thinning: ThinningConflict | undefined;
 }
 
 /** Options of {@link checkReaders}. */
@@ -65,8 +72,9 @@ export function checkReaders(
   options: ReaderCheckOptions = {},
 ): CheckedStoredRules {
   const rules = rulesOf(Array.from(stored.values(), ({ ruleSet }) => ruleSet));
-  const thinned = thinnedReaders(rules, expressions, options.timing?.scrapeIntervalMillis);
-  return { ...checkRules(rules, expressions, options), thinned };
+  const thinning = thinningConflictOf(rules, expressions, options.timing?.scrapeIntervalMillis);
+  const thinned = (thinning?.readers ?? []).map((each) => `${placeOf(each)}: ${each.reasons[0]}`);
+  return { ...checkRules(rules, expressions, options), thinned, thinning };
 }
 
 /** Finds what {@link checkReaders} does but for thinning, for rules that need not be stored. */
@@ -179,6 +187,7 @@ export function mended(rules: RulesByNamespace, conflicts: readonly Conflict[]):
     Array.from(rules, ([namespace, own]) => {
       const { aggregationRules = [], mappingRules = [], rollupRules = [] } = own;
       const after = {
+        ...own,
         aggregationRules: aggregationRules.flatMap(
           (rule) => (mends.get(rule) ?? { rule }).rule ?? [],
         ),

@@ -2,6 +2,7 @@ import { rulesFileAuthor } from "@quorate/placement";
 import type { RuleStore } from "@quorate/rule-store";
 import {
   allRules,
+  defaultNamespace,
   definitionsOf,
   diffRules,
   planChanges,
@@ -13,8 +14,9 @@ import { changeOptionsOf, type ChangeRequest } from "../rules/cutover.ts";
 import { readStoredRules } from "../rules/namespaces.ts";
 import { checkVersion, type NamespaceVersion, versionOf } from "../rules/versions.ts";
 import { checkRules, mended, rulesOf } from "./conflicts.ts";
+import { thinningConflictOf } from "./thinning-check.ts";
 
-/** The change that gives the stored readers the labels and metrics that they need. */
+/** The change that gives the stored readers the labels, metrics and samples that they need. */
 export interface MendPlan {
   readonly differences: readonly RuleDifference[];
   /** The readers of which nothing can be said, each as `place: reason`. */
@@ -55,8 +57,19 @@ export async function planMend(
   const stored = new Map(await readStoredRules(store)).set(namespace, present);
   const rules = rulesOf(Array.from(stored.values(), ({ ruleSet }) => ruleSet));
   const { conflicts, unchecked } = checkRules(rules, expressions, { timing: readers.timing });
-  const chosen = conflicts.filter(({ rule }) => names.length === 0 || names.includes(rule.name));
-  const after = mended(rules, chosen).get(namespace) ?? {};
+  const isChosen = ({ name }: { readonly name: string }): boolean =>
+    names.length === 0 || names.includes(name);
+  const next = mended(
+    rules,
+    conflicts.filter(({ rule }) => isChosen(rule)),
+  );
+  // Series that a mended rule lets through are thinned out as well.
+  const thinning = thinningConflictOf(next, expressions, readers.timing?.scrapeIntervalMillis);
+  const isThinningChosen = thinning && namespace === defaultNamespace && isChosen(thinning.mended);
+  const after = {
+    ...next.get(namespace),
+    ...(isThinningChosen && { thinningRules: [thinning.mended] }),
+  };
   return {
     differences: diffRules(before, after),
     unchecked,

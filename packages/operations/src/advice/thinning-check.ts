@@ -7,7 +7,6 @@ import {
   type ExpressionReport,
   namesOf,
   type PlacedExpression,
-  placeOf,
   type Reader,
   Readers,
   seriesMatching,
@@ -17,10 +16,12 @@ import {
   CompiledRules,
   defaultLatenessMillis,
   defaultNamespace,
+  formatSelector,
   LabelMatcher,
   type Metric,
   parseSelector,
   planChanges,
+  type ThinningDefinition,
 } from "@quorate/rules";
 import { type BrokenReader, placedRules, type RulesByNamespace } from "../readers/reader-check.ts";
 import { alternativesOf, resultTest } from "../readers/supposed-inputs.ts";
@@ -80,9 +81,7 @@ export class ThinningCheck {
   /** Adds the readers that thinning breaks to those that are broken otherwise. */
   withBroken(others: readonly BrokenReader[]): ExpressionReport["broken"] {
     const broken = new Map(others.map((each) => [keyOf(each), each]));
-    const isThinned = this.#supposer();
-    for (const [reader, why] of this.#frail) {
-      if (!(this.#seen.get(reader) ?? isThinned(reader))) continue;
+    for (const [reader, why] of this.#harmed()) {
       const reason = `${reader.use.text} ${why}; list it under "except" of the thinning rule`;
       for (const copy of this.#readers.copiesOf(reader.expression)) {
         const { reasons = [] } = broken.get(keyOf(copy)) ?? {};
@@ -90,6 +89,17 @@ export class ThinningCheck {
       }
     }
     return [...broken.values()];
+  }
+
+  /** The selectors under `except` that would give the broken readers their samples. */
+  exceptions(): readonly string[] {
+    const selectors = this.#harmed().map(([{ use }]) => formatSelector(use.matchers));
+    return [...new Set(selectors)].sort();
+  }
+
+  #harmed(): readonly (readonly [Reader, string])[] {
+    const isThinned = this.#supposer();
+    return [...this.#frail].filter(([reader]) => this.#seen.get(reader) ?? isThinned(reader));
   }
 
   /** Makes a test for whether the change thins out a series that a reader could select. */
@@ -120,14 +130,37 @@ export class ThinningCheck {
   }
 }
 
-/** The readers that the thinning rule breaks, each as `place: reason`. No series are needed. */
-export function thinnedReaders(
+/** What the thinning rule takes from readers, and the rule that gives it back. */
+export interface ThinningConflict {
+  readonly readers: readonly BrokenReader[];
+  /** The names of the alerts among them. */
+  readonly alerts: readonly string[];
+  /** The selectors that the mended rule adds to `except`. */
+  readonly exceptions: readonly string[];
+  readonly mended: ThinningDefinition;
+}
+
+/** Finds the conflict; undefined if no thinning rule breaks a reader. No series are needed. */
+export function thinningConflictOf(
   rules: RulesByNamespace,
   expressions: readonly PlacedExpression[],
   scrapeIntervalMillis: number | undefined,
-): readonly string[] {
+): ThinningConflict | undefined {
+  const [rule] = rules.get(defaultNamespace)?.thinningRules ?? [];
   const check = ThinningCheck.of(expressions, new Map(), rules, scrapeIntervalMillis);
-  return (check?.withBroken([]) ?? []).map((each) => `${placeOf(each)}: ${each.reasons[0]}`);
+  const readers = check?.withBroken([]) ?? [];
+  if (rule === undefined || check === undefined || readers.length === 0) return undefined;
+  const exceptions = check.exceptions();
+  const except = [...new Set([...rule.thinning.except, ...exceptions])];
+  const alerts = new Set(
+    readers.flatMap((each) => (each.rule?.kind === "alert" ? each.rule.name : [])),
+  );
+  return {
+    readers,
+    alerts: [...alerts],
+    exceptions,
+    mended: { ...rule, thinning: { ...rule.thinning, except } },
+  };
 }
 
 function isThinner(before: Thinned, after: Thinned): boolean {

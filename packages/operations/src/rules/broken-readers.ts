@@ -81,7 +81,10 @@ export function describeLoss(conflict: Conflict): string {
 }
 
 /** Names all alerts of a conflict, and its other readers by their dashboard, file or log. */
-export function readerNames({ alerts, readers }: Conflict): readonly string[] {
+export function readerNames({
+  alerts,
+  readers,
+}: Pick<Conflict, "alerts" | "readers">): readonly string[] {
   const byFile = new Map<string, PlacedExpression[]>();
   for (const reader of readers.filter(({ rule }) => rule?.kind !== "alert")) {
     if (!byFile.has(reader.file)) byFile.set(reader.file, []);

@@ -35,7 +35,10 @@ export function checkReaders({ readers, nowMillis }: Facts): readonly Finding[] 
       severity: "warning",
       summary: "Known readers need samples that the thinning rule takes away.",
       steps: [
-        step('List their metrics under "except" of the thinning rule, or change the readers.'),
+        step(
+          'List their metrics under "except" of the thinning rule. If you keep rules in a file, change it too.',
+          "quoratectl rules mend default",
+        ),
         step("Or, if a reader does not matter:", "quoratectl rules readers set-aside --help"),
         storeScrapeInterval,
       ],

@@ -5,7 +5,7 @@ import { foundOf, loadReaders, type ReaderSource } from "../../readers/stored-re
 import { readStoredRules } from "../../rules/namespaces.ts";
 
 /** The stored readers, and what the rules take from them. */
-export interface ReaderFacts extends CheckedStoredRules {
+export interface ReaderFacts extends Omit<CheckedStoredRules, "thinning"> {
   readonly sources: readonly Omit<ReaderSource, "expressions">[];
 }
 
@@ -19,6 +19,8 @@ export async function readReaderFacts(client: Client, call: CallOptions): Promis
   // The PromQL parser is slow to load.
   const { checkReaders } = await import("../../advice/conflicts.ts");
   const { expressions, problems } = foundOf(readers);
-  const checked = checkReaders(stored, expressions, { timing: readers.timing });
-  return { ...checked, sources, unchecked: [...problems, ...checked.unchecked] };
+  const { conflicts, thinned, unchecked } = checkReaders(stored, expressions, {
+    timing: readers.timing,
+  });
+  return { sources, conflicts, thinned, unchecked: [...problems, ...unchecked] };
 }
