@@ -1,10 +1,11 @@
 /** What receivers get under a thinning rule. Times are seconds after the beginning of a minute. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { Placement, Shard } from "@quorate/placement";
 import { type CompiledRules, prometheusMetric } from "@quorate/rules";
 import { decodeLabels, isStaleMarker } from "@quorate/samples";
 import { custom } from "../../samples/test/observe.ts";
-import { SimFileSystem } from "../../../test/support/sim/index.ts";
+import { SeededRandom, SimFileSystem } from "../../../test/support/sim/index.ts";
 import type { Use } from "../src/model/routed-part.ts";
 import { seriesIn } from "../src/model/queued-series.ts";
 import { batchOf, type Given, type Value } from "./aggregate/harness.ts";
@@ -16,24 +17,42 @@ const thinning = "thinning: [{ interval: 1m }]";
 const beginSeconds = 1_800_000_000;
 const scrapes = Array.from({ length: 12 }, (_, index) => 15 * index);
 
+interface Play {
+  readonly maxSeries?: number;
+  readonly use?: Use;
+  readonly placement?: Placement;
+  /** Makes each request arrive at its first timestamp, and lets the time run on until this one. */
+  readonly until?: number;
+}
+
 /** Writes each list as one request. @returns The times of what is sent, by series. */
 async function play(
   rules: string | CompiledRules,
   requests: readonly (readonly Given[])[],
-  { maxSeries = 100, use = "all" }: { maxSeries?: number; use?: Use } = {},
+  { maxSeries = 100, use = "all", placement, until }: Play = {},
 ) {
-  const { settle, open, lead } = createBed({
+  const { scheduler, clock, settle, open, lead } = createBed({
     rules: typeof rules === "string" ? rulesOf(rules) : rules,
     wallMillis: 1_000 * beginSeconds,
     passesOriginals: true,
     maxSeries,
+    ...(placement && { placement, shardSet: 1 }),
   });
+  const waitUntil = (at: number) =>
+    scheduler.advanceAndDrain(
+      Math.max(0, Math.round(1_000 * (beginSeconds + at)) - clock.wallMillis()),
+    );
+  let mostKept = 0;
   const log = await open(new SimFileSystem());
   const leader = await lead(log);
   for (const samples of requests) {
+    if (until !== undefined) await waitUntil(samples[0]?.[1] ?? 0);
     const shifted = samples.map(([id, at, value]): Given => [id, beginSeconds + at, value]);
     await settle(leader.writePart(batchOf(shifted), use));
+    const kept = [...log.state.leftOut.values()].reduce((sum, each) => sum + each.samples, 0);
+    mostKept = Math.max(mostKept, kept);
   }
+  if (until !== undefined) await waitUntil(until);
   const flushes = await settle(Array.fromAsync(log.queue.all()));
   leader.end();
   const sent: Record<string, (number | string)[]> = {};
@@ -44,7 +63,7 @@ async function play(
       (sent[prometheusMetric(decodeLabels(key)).id] ??= []).push(isMarker ? `stale ${at}` : at);
     }
   }
-  return { sent, tally: leader.senders.tally };
+  return { sent, tally: leader.senders.tally, mostKept, keptAtEnd: log.state.leftOut.size };
 }
 
 function scrapesOf(ids: readonly string[], times = scrapes, value: Value = 1) {
@@ -158,3 +177,104 @@ test("a change of leader and a restart neither add nor lose a sample", async () 
   await scrape(await world.start("b", { files }), [90, 105, 120, 135]);
   assert.deepEqual([...(world.received.get("x")?.values() ?? [])], [0, 60, 120]);
 });
+
+test("the last sample of a series that falls silent is sent one interval later, and only once", async () => {
+  const sentOf = async (times: number[], until: number, value: Value = 1) =>
+    (await play(thinning, scrapesOf(["a"], times, value), { until })).sent["a"];
+  assert.deepEqual(await sentOf([0, 5], 64), [0]);
+  assert.deepEqual(await sentOf([0, 5], 66), [0, 5]);
+  assert.deepEqual(await sentOf([0, 5], 66, custom([0.5, 2], [1])), [0, 5]);
+  // An SDK exports a gauge on a steady step for as long as it changes.
+  assert.deepEqual(await sentOf([0, 10, 20, 30, 40, 50, 60, 70, 80], 400), [0, 60, 80]);
+  assert.deepEqual(await sentOf([0, 20, 10, 20, 0], 400), [0, 20]);
+  assert.deepEqual(await sentOf([0, 5, 200, 5, 205], 400), [0, 5, 200, 205]);
+});
+
+test("of a request, only the series that fall silent get another sample", async () => {
+  const requests = scrapes.map((at): Given[] => [
+    ["goes_on", at, 1],
+    ...(at <= 30 ? [["silent", at, at] as const] : []),
+    ...(at <= 45 ? [["ends", at, at === 45 ? "stale" : 1] as const] : []),
+  ]);
+  const { sent } = await play(thinning, requests, { until: 170 });
+  assert.deepEqual(sent, { goes_on: [0, 60, 120], silent: [0, 30], ends: [0, "stale 45"] });
+  const atOnce = await play(thinning, [requests.flat()], { until: 70 });
+  assert.deepEqual(atOnce.sent, { ...sent, goes_on: [0, 60, 120, 165] });
+  assert.equal(atOnce.keptAtEnd, 0);
+});
+
+test("a last sample outlives the rule", async () => {
+  const rules = rulesOf("thinning: []", rulesOf(thinning), beginSeconds + 10);
+  const requests = [...scrapesOf(["a", "b"], [0, 5]), ...scrapesOf(["b"], [15])];
+  assert.deepEqual((await play(rules, requests, { until: 70 })).sent, { a: [0, 5], b: [0, 15] });
+});
+
+test("pods that live five minutes, with jitter and missed scrapes, get at most 1.2 samples a minute", async () => {
+  const random = new SeededRandom(1n);
+  const ids = Array.from({ length: 20 }, (_, pod) => `a{instance="pod-${pod}"}`);
+  const requests = Array.from({ length: 21 }, (_, scrape) =>
+    ids.flatMap((id): Given[] => {
+      const at = 15 * scrape + random.nextInt(3) / 128;
+      if (scrape === 20) return [[id, at, "stale"]];
+      return random.chance(0.1) ? [] : [[id, at, scrape]];
+    }),
+  );
+  const { sent, keptAtEnd } = await play(thinning, requests, { until: 500 });
+  const valuesOf = (id: string) => sent[id]?.filter((each) => typeof each === "number") ?? [];
+  assert.ok(ids.flatMap(valuesOf).length <= 1.2 * 5 * ids.length);
+  for (const id of ids) {
+    const times = requests.flat().flatMap(([each, at]) => (each === id ? [at] : []));
+    // A pod that misses a whole minute of scrapes has fallen silent, which may add a sample.
+    const silences = times.filter((at, index) => at - (times[index - 1] ?? at) >= 60).length;
+    const { length } = valuesOf(id);
+    assert.ok(length >= 4 && length <= 1.2 * 5 + silences, `${id}: ${valuesOf(id).join()}`);
+  }
+  assert.equal(keptAtEnd, 0);
+});
+
+test("only the newest scrape is kept, however fast a sender catches up", async () => {
+  assert.equal((await play(thinning, scrapesOf(["a", "b"]))).mostKept, 2);
+});
+
+test("before its series move, a shard set sends what it has kept, and then thins nothing", async () => {
+  const cutMillis = 1_000 * (beginSeconds + 320);
+  const instance = (id: string, shardSet: number, shard: Shard) => {
+    return { id, url: `http://${id}:1`, isolationGroup: id, weight: 1, shardSet, shards: [shard] };
+  };
+  const placement = {
+    ...{ shardCount: 1, replicas: 1, windowMillis: 10_000, lastShardSet: 2 },
+    instances: [
+      instance("a", 1, { id: 0, state: "leaving", cutoverMillis: 0, cutoffMillis: cutMillis }),
+      instance("b", 2, { id: 0, state: "initializing", cutoverMillis: cutMillis, source: "a" }),
+    ],
+  };
+  const requests = [...scrapesOf(["a", "b"], [0, 15]), ...scrapesOf(["b"], [30, 45])];
+  const { sent, keptAtEnd } = await play(thinning, requests, { placement, until: 46 });
+  assert.deepEqual([sent, keptAtEnd], [{ a: [0, 15], b: [0, 15, 30, 45] }, 0]);
+});
+
+for (const event of ["a change of leader", "a restart", "a clean restart", "a copy of the state"])
+  test(`a last sample is sent after ${event}, and no other`, async () => {
+    const world = new Replicas();
+    await world.setRules(thinning);
+    const a = await world.start("a");
+    let next = event === "a change of leader" ? await world.start("b") : undefined;
+    const first = 60 * Math.ceil(a.clock.wallMillis() / 60_000);
+    const push = async (to: Instance, at: number, ids: readonly string[]) => {
+      await world.wait(Math.max(0, first + at - to.clock.wallMillis() / 1_000));
+      await world.settle(to.write(ids.map((id) => [id, first + at, at])));
+    };
+    await push(a, 0, ["pushed", "scraped"]);
+    await push(a, 5, ["pushed", "scraped"]);
+    if (event === "a copy of the state") next = await world.start("b");
+    await world.wait(5);
+    if (event === "a clean restart") await world.settle(a.replica.close());
+    const files = a.kill();
+    await world.wait(12);
+    next ??= await world.start("a", { files });
+    for (const at of [35, 50, 65, 80, 95, 110, 125]) await push(next, at, ["scraped"]);
+    await world.wait(5);
+    const valuesOf = (id: string) => [...(world.received.get(id)?.values() ?? [])];
+    assert.deepEqual(valuesOf("pushed"), [0, 5]);
+    assert.deepEqual(valuesOf("scraped"), [0, 65, 125]);
+  });

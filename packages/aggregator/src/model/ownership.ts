@@ -165,6 +165,14 @@ export class Ownership {
     return this.#periods.some((each) => each.fromMillis <= atMillis && atMillis < each.untilMillis);
   }
 
+  /** Whether this shard set may give pass-through series to another within `millis` of a time. */
+  cedesAround(atMillis: number, millis: number): boolean {
+    const isNear = (cutoffMillis: number): boolean => Math.abs(cutoffMillis - atMillis) < millis;
+    return (
+      this.#cutoffsMillis.some(isNear) || this.#periods.some((each) => isNear(each.untilMillis))
+    );
+  }
+
   /**
    * The cut-over at which a pass-through sample's series came to this shard set; 0 if there was
    * none.

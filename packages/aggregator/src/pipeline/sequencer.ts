@@ -13,11 +13,18 @@ import { passThroughWindow } from "../model/flush.ts";
 import { NotReadyError } from "../model/not-ready-error.ts";
 import {
   isDivided,
+  noSamples,
   type Receipt,
   type RoutedPart,
   type RoutedSamples,
 } from "../model/routed-part.ts";
-import { heartbeatMillis, patienceMillis, requestMillis } from "../model/times.ts";
+import {
+  formerOwnerMillis,
+  heartbeatMillis,
+  patienceMillis,
+  requestMillis,
+} from "../model/times.ts";
+import { LastSamples } from "../remote-write/pass-through/last-samples.ts";
 import type { PassThroughDelays } from "../remote-write/pass-through/pass-through-feed.ts";
 import {
   type PassThroughArrival,
@@ -68,6 +75,7 @@ export class Sequencer {
   readonly #dependencies: SequencerDependencies;
   readonly #guard: InputGuard;
   readonly #passThrough: PassThroughWriter;
+  readonly #lastSamples: LastSamples;
   readonly #scratch = new Scratch();
   /**
    * The newest timestamp in each sender's last request to the leader itself, and in its last one to
@@ -85,7 +93,7 @@ export class Sequencer {
 
   constructor(options: PassThroughDelays, dependencies: SequencerDependencies) {
     const { latenessMillis, originalsDelayMillis = 0 } = options;
-    const { budgets, order, receivedMillis = 0 } = dependencies.log.state;
+    const { budgets, order, leftOut, receivedMillis = 0 } = dependencies.log.state;
     this.#beforeMillis = receivedMillis;
     this.#latenessMillis = latenessMillis;
     this.#dependencies = dependencies;
@@ -94,6 +102,7 @@ export class Sequencer {
       order,
       Math.max(latenessMillis, originalsDelayMillis),
     );
+    this.#lastSamples = new LastSamples(order, leftOut, () => dependencies.senders.now.logMillis);
   }
 
   /** The end of the first wait for overtaken requests that is not over, or Infinity. */
@@ -149,6 +158,43 @@ export class Sequencer {
     const dropsOriginals = log.state.config?.settings.passesOriginals === false && hasBegun;
     const receipt = { isLeading: true, isReplicated: true, dropsOriginals } as const;
     return counts?.skipped.length ? { ...receipt, counts } : receipt;
+  }
+
+  /**
+   * Queues the samples of one request that were thinned out, if their series have fallen silent.
+   *
+   * @returns False if none were due.
+   */
+  queueLastSamples(): boolean {
+    const { log, senders } = this.#dependencies;
+    const { aggregation, ownership, leftOut } = log.state;
+    if (leftOut.size === 0 || aggregation.isScanning || this.problem() !== undefined) return false;
+    const due = this.#lastSamples.takeDue(this.#isCeding());
+    if (due === undefined) return false;
+    const originals =
+      due.batch &&
+      this.#passThrough.write(due.batch, {
+        tenant: due.tenant,
+        prometheusUrl: due.prometheusUrl,
+        nowMillis: senders.clock.wallMillis(),
+        afterMillis: log.queue.lastEndMillis(passThroughWindow),
+        mayBeCopy: false,
+        backoff: undefined,
+        retryMillis: 0,
+        movedMillis: this.#movesOf({ use: ownership.isDivided ? "originals" : "all" }),
+      });
+    const entry = this.#entryOf({ shardSet: 0, compressed: noSamples });
+    this.#append({ ...entry, originals, ...this.#lastSamples.takeChanges() });
+    return true;
+  }
+
+  /**
+   * Whether series are moving to another shard set. Nothing may be left out then: it would come
+   * after that set's samples.
+   */
+  #isCeding(): boolean {
+    const { log, senders } = this.#dependencies;
+    return log.state.ownership.cedesAround(senders.clock.wallMillis(), formerOwnerMillis);
   }
 
   /**
@@ -228,7 +274,8 @@ export class Sequencer {
       backoff,
       retryMillis,
       movedMillis: this.#movesOf(samples),
-      thinned: state.thinned,
+      thinned: state.thinned && !this.#isCeding() ? state.thinned : undefined,
+      lastSamples: this.#lastSamples,
     };
     const thinnedBefore = this.#passThrough.thinnedSamples;
     const originals = passing && this.#passThrough.write(passing, arrival);
@@ -245,6 +292,7 @@ export class Sequencer {
       refused: refused.length > 0 && !isWithoutEffect ? refused : undefined,
       learnt: types.changes.length > 0 ? [...types.changes] : undefined,
       originals,
+      ...this.#lastSamples.takeChanges(),
     });
     // Even a duplicate needs the sync, because the original may still be waiting for it.
     if (canRepeat || log.diskProblem === undefined) await this.#committed();
@@ -353,7 +401,7 @@ export class Sequencer {
     return path;
   }
 
-  #movesOf({ use }: RoutedSamples): PassThroughArrival["movedMillis"] {
+  #movesOf({ use }: Pick<RoutedSamples, "use">): PassThroughArrival["movedMillis"] {
     const { log, senders } = this.#dependencies;
     const { ownership } = log.state;
     const sinceMillis = senders.clock.wallMillis() - patienceMillis;

@@ -35,6 +35,7 @@ import {
   passThroughWindow,
   progressId,
 } from "../model/flush.ts";
+import type { LeftOut } from "../model/left-out.ts";
 import { Ownership } from "../model/ownership.ts";
 import { decodeQueued } from "../model/queued-request.ts";
 import type { Share } from "../model/routed-part.ts";
@@ -83,6 +84,8 @@ export class StateMachine {
   readonly deliveries: Deliveries;
   readonly lastFlushes: LastFlushes;
   readonly order: SeriesOrder;
+  /** The samples that are thinned out and may be the last of their series, by id, oldest first. */
+  readonly leftOut: Map<number, LeftOut> = new Map();
   readonly queue: FlushQueue;
   /** The results of the last window of each length. */
   readonly latest: Map<number, Flush> = new Map();
@@ -266,8 +269,11 @@ export class StateMachine {
 
   configure(config: Config): void {
     if (isSameConfig(config, this.config) && this.shardSet === config.shardSet) return;
-    if (this.shardSet !== config.shardSet)
+    if (this.shardSet !== config.shardSet) {
       this.inheritedMillis = Math.max(this.closedMillis, this.closing?.endMillis ?? -Infinity);
+      // The former shard set sends them, since only it sees whether their series go on.
+      this.leftOut.clear();
+    }
     this.#rules = rulesOf(config, this.config, this.#rules);
     this.thinned = ThinnedSeries.of(this.#rules);
     for (const { ruleSet, options } of config.rules)
@@ -327,7 +333,7 @@ export class StateMachine {
     };
     const parts = snapshotOf(this.#aggregation, { shardSet, receivedMillis, log });
     const places = budgets.ledger.save([...budgets.ledger.pools.values()]);
-    const order = this.order.save();
+    const order = this.order.save([...this.leftOut.values()]);
     this.work = 0;
     return (function* () {
       yield* parts;
@@ -371,6 +377,7 @@ export class StateMachine {
     this.shardSet = shardSet;
     this.receivedMillis = receivedMillis;
     this.order.restore(order, log?.deliveries?.at.wallMillis ?? receivedMillis ?? 0);
+    for (const { leftOut } of order) if (leftOut !== undefined) this.#keep(leftOut);
     this.budgets.ledger.adopt(places, () => true);
     if (log === undefined) return undefined;
     this.ownership.isDivided = log.isDivided;
@@ -413,9 +420,19 @@ export class StateMachine {
     if (samples > 0) this.receivedMillis = entry.receivedMillis;
     if (lines !== undefined) this.serials.set(lines.entrance, lines.serial);
     if (lines?.isSingle === false) this.entrance = lines.entrance;
+    for (const id of entry.settled ?? []) this.leftOut.delete(id);
+    for (const leftOut of entry.leftOut ?? []) {
+      this.#keep(leftOut);
+      this.work += leftOut.samples / passThroughPerSample;
+    }
     if (originals === undefined) return;
     this.queue.hold(originals);
     this.work += originals.samples / passThroughPerSample;
+  }
+
+  #keep(leftOut: LeftOut): void {
+    // The body shares its memory with a request or a record.
+    this.leftOut.set(leftOut.id, { ...leftOut, body: new Uint8Array(leftOut.body) });
   }
 
   *#close(

@@ -3,7 +3,7 @@
  * sends.
  */
 import { type Client, EtcdError } from "@quorate/client";
-import { type Logger, sleep, within } from "@quorate/platform";
+import { type Logger, nextTurn, sleep, within } from "@quorate/platform";
 import { passThroughWindow, progressId } from "../model/flush.ts";
 import { requestMillis, tickMillis } from "../model/times.ts";
 import { Closer, type CloserDependencies, type CloserOptions } from "../pipeline/closer.ts";
@@ -201,7 +201,7 @@ export class Leadership {
     await closer.finish();
     if (membership !== undefined) await this.#continueFrom(membership.keys, origin);
     this.#state = "leading";
-    const tasks = [closer.run()];
+    const tasks = [closer.run(), this.#queueLastSamples()];
     if (membership !== undefined) {
       const { prefix, latenessMillis } = this.#options;
       const parts = { ...this.#dependencies, term: leader, keys: membership.keys };
@@ -221,6 +221,12 @@ export class Leadership {
       tasks.push(this.#delivery.run(), inheritance.run(leader.signal), this.#watch(membership));
     }
     await Promise.all(tasks.map(guard));
+  }
+
+  async #queueLastSamples(): Promise<void> {
+    const { timers } = this.#dependencies.client.runtime;
+    while (await sleep(timers, tickMillis, this.leader.signal))
+      while (this.sequencer?.queueLastSamples() === true) await nextTurn(timers);
   }
 
   /** Adopts the receivers' progress from the store, where this log does not record it. */

@@ -5,6 +5,7 @@
 import type { AggregationOptions } from "../aggregate/aggregation.ts";
 import { guessedTypeOf, type TypeException } from "../aggregate/matching/series-type.ts";
 import type { Flush, FlushWindow } from "../model/flush.ts";
+import type { LeftOut, LeftOutChanges } from "../model/left-out.ts";
 import {
   boolean,
   bytes,
@@ -73,7 +74,8 @@ export interface Config {
 }
 
 /** A request, or a router's heartbeat, and what the leader has decided about it. */
-export interface RequestEntry extends Pick<RoutedPart, "windowsMillis" | "expectsDisorder"> {
+export interface RequestEntry
+  extends Pick<RoutedPart, "windowsMillis" | "expectsDisorder">, LeftOutChanges {
   readonly kind: "request";
   /** The value of `isDivided` for the request's part. */
   readonly isDivided: boolean;
@@ -200,6 +202,16 @@ export const flushCodec: Codec<Flush> = record<Flush>({
   samples: ["samples", number],
 });
 
+export const leftOutCodec: Codec<LeftOut> = record<LeftOut>({
+  id: ["id", number],
+  tenant: ["tenant", text],
+  prometheusUrl: ["prometheusUrl", optional(text)],
+  intervalMillis: ["intervalMillis", number],
+  samples: ["samples", number],
+  hasStartTimes: ["hasStartTimes", optional(boolean)],
+  body: ["body", bytes],
+});
+
 const exceptions = list(
   record<TypeException>({
     tenant: ["tenant", text],
@@ -318,6 +330,8 @@ const request = record<RequestEntry>({
   learnt: ["learnt", optional<readonly TypeException[]>(exceptions)],
   batch: ["batch", optional(bytes)],
   originals: ["originals", optional(flushCodec)],
+  leftOut: ["leftOut", optional<readonly LeftOut[]>(list(leftOutCodec))],
+  settled: ["settled", numberList],
 });
 
 const window: Fields<FlushWindow> = {
@@ -375,5 +389,5 @@ export const recordCodec: Codec<LogRecord> = record<LogRecord>({
  */
 export function needsSync(entry: Entry): boolean {
   if (entry.kind !== "request") return entry.kind === "done";
-  return (entry.batch ?? entry.originals ?? entry.learnt) !== undefined;
+  return (entry.batch ?? entry.originals ?? entry.leftOut ?? entry.learnt) !== undefined;
 }

@@ -1,6 +1,7 @@
 import type { NativeHistogram } from "@quorate/samples";
 import type { SavedOutput } from "../aggregate/output.ts";
 import type { Flush } from "../model/flush.ts";
+import type { LeftOut } from "../model/left-out.ts";
 import type { SavedPlaces } from "../model/saved-places.ts";
 import type { BindingDefinition } from "../aggregate/matching/binding.ts";
 import type { TypeException } from "../aggregate/matching/series-type.ts";
@@ -98,6 +99,8 @@ export interface SavedOrder {
   readonly part: "order";
   readonly seed: number;
   readonly entries: Uint8Array;
+  /** Samples that are thinned out, in a part without entries, which earlier releases can read. */
+  readonly leftOut?: LeftOut | undefined;
 }
 
 /** A binding (the outputs that an input series goes into) as plain data. */

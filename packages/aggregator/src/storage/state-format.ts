@@ -23,6 +23,7 @@ import { seriesTypes } from "../aggregate/matching/series-type.ts";
 import {
   configCodec,
   flushCodec,
+  leftOutCodec,
   type LogRecord,
   placesFields,
   recordCodec,
@@ -337,6 +338,7 @@ const statePart = union<"part", TransferredState>("part", {
     part: ["part", oneOf("order")],
     seed: ["seed", number],
     entries: ["entries", bytes],
+    leftOut: ["leftOut", optional(leftOutCodec)],
   }),
   waiting: record({ part: ["part", oneOf("waiting")] }),
 });

@@ -1,6 +1,7 @@
 /**
  * Finds the pass-through samples that a thinning rule applies to, and the interval that each lies
- * in. `series-order.ts` then keeps the first sample of each interval.
+ * in. `series-order.ts` then keeps the first sample of each interval, and `last-samples.ts` the last
+ * one of a series.
  *
  * The intervals of each target begin at a time of their own, which follows from the label
  * `instance`:

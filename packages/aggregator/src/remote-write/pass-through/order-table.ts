@@ -1,6 +1,6 @@
 /**
- * The entries of `series-order.ts`, by the 64-bit hashes of their series. Entries lie in the order
- * in which their series first arrived.
+ * The entries of `series-order.ts` or `last-samples.ts`, by the 64-bit hashes of their series. They
+ * lie in the order in which their series first arrived.
  *
  * A full table is replaced without a pause: its recent entries move to the successor a few at a
  * time, or when they are looked up.
@@ -89,6 +89,17 @@ export class OrderTable {
    * is.
    */
   #former: { readonly entries: Entries; readonly second: number; movedEnd: number } | undefined;
+
+  /**
+   * Like {@link OrderTable.obtain}, but first tries the entry after the one at the offset `before`.
+   */
+  // Hot: once for each pass-through series.
+  obtainAfter(before: number, low: number, high: number): number {
+    const { words, end } = this.entries;
+    const at = before + entryWords;
+    const isNext = at < end && words[at] === low && words[at + word.high] === high;
+    return isNext ? at : this.obtain(low, high);
+  }
 
   /**
    * Finds or adds the entry with this hash, and returns its offset in {@link OrderTable.entries}.

@@ -11,6 +11,7 @@ import { spreadOfLabels } from "../../model/ownership.ts";
 import { compressedBody, encodeQueued, type Envelope } from "../../model/queued-request.ts";
 import { formerOwnerMillis } from "../../model/times.ts";
 import { type Extras, findExtras } from "../../model/write-request.ts";
+import type { LastSamples } from "./last-samples.ts";
 import { newestOf, Overtaking, type Retries } from "./overtaking.ts";
 import { scraperOfBatch } from "./scraper.ts";
 import { hashAt, rememberHashes } from "./series-hashes.ts";
@@ -29,6 +30,8 @@ export interface PassThroughArrival extends Retries {
   readonly movedMillis?: ((spread: number, atMillis: number) => number) | undefined;
   /** Gives the intervals that `SeriesOrder.add` takes; absent without a thinning rule. */
   readonly thinned?: { intervalsOf(batch: SeriesBatch): Float64Array | undefined } | undefined;
+  /** Is told of all samples, and keeps those that are thinned out. */
+  readonly lastSamples?: LastSamples | undefined;
 }
 
 /** The least time between the ends of two flushes. A double holds it exactly beside a Unix time. */
@@ -123,6 +126,9 @@ export class PassThroughWriter {
       // leaders.
       if (found.beginsRound) this.#round = Math.max(this.#round + 1, Math.ceil(endMillis * 1_000));
       const { isLate, verdicts: all } = found;
+      const { hasStartTimes } = batch;
+      const judged = { tenant, prometheusUrl, hasStartTimes, verdicts: all, intervals };
+      arrival.lastSamples?.note(part, judged);
       const retriedMillis = this.#overtaking.heldUntilMillis(part, found, arrival);
       const heldUntilMillis =
         retriedMillis === undefined ? cutoverMillis : Math.max(retriedMillis, cutoverMillis ?? 0);

@@ -21,14 +21,15 @@
  * ```
  *
  * A series that is thinned out needs no more than that: a sample is left out if the newest one, or
- * the run, lies in its interval already. Such a sample leaves no trace, so followers, which see only
- * what is sent, have the same table.
+ * the run, lies in its interval already. Such a sample leaves no trace here, so followers, which
+ * note only what is sent, have the same table. `last-samples.ts` keeps it in case it is the last.
  *
  * Entries are stored in the order in which their series first arrived. Senders repeat that order,
  * so the next entry is tried before the hash table, which is seldom in the processor's cache.
  */
 import { randomInt } from "node:crypto";
 import { hashedLayoutOf, isStaleMarker, type SeriesBatch, seriesLayout } from "@quorate/samples";
+import type { LeftOut } from "../../model/left-out.ts";
 import { mix } from "../../model/mix.ts";
 import type { SavedOrder } from "../../storage/saved-state.ts";
 import { entryWords, OrderTable, reservedMax, word } from "./order-table.ts";
@@ -97,6 +98,11 @@ export class SeriesOrder {
     this.#limits = limits;
   }
 
+  /** The most series for which a table has room. */
+  get entriesMax(): number {
+    return Math.max(leastEntriesMax, Math.floor(1.5 * this.#limits.maxSeries));
+  }
+
   /** Makes the next request begin a round. */
   endRound(): void {
     this.#forgottenUntil = this.#request;
@@ -135,7 +141,7 @@ export class SeriesOrder {
       thinned: 0,
       verdicts: undefined,
     };
-    const entriesMax = Math.max(leastEntriesMax, Math.floor(1.5 * this.#limits.maxSeries));
+    const { entriesMax } = this;
     for (let first = 0; first < request.seriesCount; first += scanSeriesMax) {
       const count = Math.min(request.seriesCount - first, scanSeriesMax);
       this.#hash(layout, first, count, seed);
@@ -158,14 +164,26 @@ export class SeriesOrder {
   }
 
   /**
+   * The hashes of up to `reservedMax` series of a hashed layout, as two words each. They are valid
+   * until the next call of a method.
+   */
+  hashesOf(tenant: string, layout: Int32Array, first: number, count: number): Int32Array {
+    this.#hash(layout, first, count, this.#seedOf(tenant));
+    return this.#hashes;
+  }
+
+  /**
    * The table, for a checkpoint. Its parts are copied when they are read, so they may know later
    * requests. That loses nothing, since a checkpoint ends by saving the queue.
+   *
+   * @param kept - The samples that are left out, which get a part each.
    */
-  save(): Iterable<SavedOrder> {
+  save(kept: readonly LeftOut[] = []): Iterable<SavedOrder> {
     const seed = this.#seed;
     const parts = this.#table.save();
     return (function* () {
       for (const entries of parts) yield { part: "order", seed, entries };
+      for (const leftOut of kept) yield { part: "order", seed, entries: new Uint8Array(), leftOut };
     })();
   }
 
@@ -205,8 +223,7 @@ export class SeriesOrder {
   ): void {
     const { stride, samplesEnd } = seriesLayout;
     const table = this.#table;
-    const { entries } = table;
-    const { words, times } = entries;
+    const { words, times } = table.entries;
     const hashes = this.#hashes;
     const request = this.#request;
     const bits = new Int32Array(numbers.buffer, numbers.byteOffset, 4 * sampleCount);
@@ -215,11 +232,7 @@ export class SeriesOrder {
     const { intervals } = time;
     let sample = first === 0 ? 0 : (layout[(first - 1) * stride + samplesEnd] ?? 0);
     for (let i = 0, at = -entryWords; i < count; i += 1) {
-      const low = hashes[2 * i] ?? 0;
-      const high = hashes[2 * i + 1] ?? 0;
-      at += entryWords;
-      const isNext = at < entries.end && words[at] === low && words[at + word.high] === high;
-      if (!isNext) at = table.obtain(low, high);
+      at = table.obtainAfter(at, hashes[2 * i] ?? 0, hashes[2 * i + 1] ?? 0);
       const end = layout[(first + i) * stride + samplesEnd] ?? 0;
       const seenIn = words[at + word.request] ?? 0;
       if (holds !== undefined)
