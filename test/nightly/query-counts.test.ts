@@ -94,6 +94,10 @@ test("after all our commands, suggest keeps what a stranger has queried, and dro
   const sides = [`--raw=${raw}`, `--aggregated=${paid}`, `--from=${endMillis - 900_000}`];
   const proof = await run(0, "verify", ...given, ...sides, "--output=json");
   assert.equal(toFields(toFields(JSON.parse(proof.stdout))["saving"])["saved"], 48);
+  const input = "rules: [{ match: debug_total, without: [instance], interval: 1m, record: sums }]";
+  const unapplied = ["rules", "verify", "--file=-", `--expressions=${dashboard}`, ...sides];
+  const { stdout, stderr } = await quoratectl(unapplied, { input });
+  assert.match(stdout, /none of its results/, stderr);
   const bare = await quoratectl(["rules", "verify", `--expressions=${dashboard}`, ...sides]);
   assert.match(bare.stderr, /Not queried.*: 3 metrics that no reader names/);
   assert.match((await run(0, "top", `--prometheus=${paid}`)).stdout, /debug_total/);

@@ -137,7 +137,10 @@ export async function subjectsOfRules(request: RulesRequest): Promise<RuleSubjec
       previous = input;
     },
   });
-  predictSpared(census, [...reaches.values()], replaced);
+  if (census.values().some(({ isSpared }) => isSpared)) {
+    const listed = new Set(await request.servers.aggregated.metricNames(range));
+    predictSpared(census, [...reaches.values()], replaced, listed);
+  }
   const gaps = result.unchecked.filter(({ kind }) => kind === "missing-series");
   const broken = new Map(result.expressions?.broken.map((each) => [keyOf(each), each.reasons]));
   const lacking = new Map<Reach | undefined, string | undefined>();
@@ -200,11 +203,16 @@ export async function subjectsOfRules(request: RulesRequest): Promise<RuleSubjec
   return { subjects, census, warnings: gaps.map(({ message }) => message) };
 }
 
-/** Gives the spared metrics the counts that the dry run predicts, and so their unread results. */
+/**
+ * Gives the spared metrics the counts that the dry run predicts, and so their unread results.
+ *
+ * @param listed - The names in the aggregated side's index. What that lacks has not arrived.
+ */
 function predictSpared(
   census: Map<string, NonNullable<ReturnType<Census["get"]>>>,
   reaches: readonly Reach[],
   replaced: ReadonlyMap<string, number>,
+  listed: ReadonlySet<string>,
 ): void {
   const hasSpared = ({ metrics }: Reach): boolean =>
     [...metrics].some((name) => census.get(name)?.isSpared);
@@ -213,9 +221,13 @@ function predictSpared(
     ({ name }) => name,
   );
   for (const name of new Set(reaches.filter(hasSpared).flatMap(({ metrics }) => [...metrics]))) {
-    const { raw, isSpared } = census.get(name) ?? { raw: 0, isSpared: true };
+    const { raw, aggregated, isSpared } = census.get(name) ?? {
+      raw: 0,
+      aggregated: Number(listed.has(name)),
+      isSpared: true,
+    };
     const passed = Math.max(0, raw - (replaced.get(name) ?? 0));
-    if (isSpared)
+    if (isSpared && aggregated > 0)
       census.set(name, { raw, aggregated: passed + (results.get(name)?.length ?? 0), isSpared });
   }
 }
@@ -254,15 +266,18 @@ async function lackingLabelOf(
   };
   const hasFewer = sumOf(census, labels.keys()).aggregated < results.size;
   for (const [metric, kept] of labels) {
-    if (census.get(metric)?.isSpared) continue;
     const name = census.get(metric)?.storedAs ?? metric;
+    const mayAsk = hasFewer && !census.get(metric)?.isSpared;
     const listed = await aggregated.labelNames(name, range);
-    for (const label of kept) {
+    // The index may have a spared histogram under other names.
+    if (census.get(metric)?.isSpared && listed.length === 0) continue;
+    // VictoriaMetrics lists no label at all for a series that has only its name.
+    for (const label of kept.difference(new Set(["__name__"]))) {
       // A store also lists the labels of the inputs that it got before the rule.
       const query = `count(${selectorOfName(name, [{ label, operator: "!=", value: "" }])})`;
       const isLacking =
         !listed.includes(label) ||
-        (hasFewer && (await aggregated.ask(query, lastProbe)).length === 0);
+        (mayAsk && (await aggregated.ask(query, lastProbe)).length === 0);
       if (isLacking) return `the label ${label} of ${metric}`;
     }
   }
@@ -328,7 +343,7 @@ async function lostLabelsOf(
   ]);
   const lost: string[] = [];
   // The raw server also lists the labels of series that ended before the trial.
-  for (const label of raw.filter((each) => !aggregated.includes(each))) {
+  for (const label of raw.filter((each) => each !== "__name__" && !aggregated.includes(each))) {
     const selector = selectorOfName(name, [{ label, operator: "!=", value: "" }]);
     const found = await servers.raw.ask(`count(${selector})`, probesOf(range));
     if (found.length > 0) lost.push(label);
