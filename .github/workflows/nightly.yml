@@ -57,7 +57,7 @@ jobs:
           go-version-file: test/scenarios/bad-day/go/go.mod
           cache-dependency-path: test/scenarios/bad-day/go/go.sum
       - run: sudo apt-get update && sudo apt-get install --yes strace iproute2 prometheus faketime victoria-metrics
-      - name: Build vmagent, which judges the import of its rules
+      - name: Build vmagent, which judges the import of its rules, and a VictoriaMetrics that counts queries
         if: matrix.command == 'npm test -- nightly'
         env:
           GOTOOLCHAIN: go1.27.5
@@ -65,7 +65,9 @@ jobs:
           cd "$RUNNER_TEMP"
           cd "$(go mod download -json github.com/VictoriaMetrics/VictoriaMetrics@v1.154.1 | jq -r .Dir)"
           go build -mod=readonly -o "$RUNNER_TEMP/vmagent" ./app/vmagent
+          go build -mod=readonly -o "$RUNNER_TEMP/victoria-metrics" ./app/victoria-metrics
           echo "VMAGENT_BINARY=$RUNNER_TEMP/vmagent" >> "$GITHUB_ENV"
+          echo "VICTORIA_METRICS_BINARY=$RUNNER_TEMP/victoria-metrics" >> "$GITHUB_ENV"
       - name: Build OpenTelemetry's collector, which is tested as a sender
         if: matrix.command == 'npm test -- nightly'
         env:
@@ -118,7 +120,7 @@ jobs:
         run: |
           "$CONDA/bin/conda" create --yes --prefix "$RUNNER_TEMP/consul" --override-channels --channel conda-forge consul=1.7.3
           echo "CONSUL_BINARY=$RUNNER_TEMP/consul/bin/consul" >> "$GITHUB_ENV"
-      - run: sudo --preserve-env=PATH,VMAGENT_BINARY,OTELCOL_BINARY,KUBERNETES_BINARIES,TRAEFIK_BINARY,CONSUL_BINARY,PUBLIC_METRICS,PUBLIC_MIXINS,PUBLIC_ALERTS ${{ matrix.command }}
+      - run: sudo --preserve-env=PATH,VMAGENT_BINARY,VICTORIA_METRICS_BINARY,OTELCOL_BINARY,KUBERNETES_BINARIES,TRAEFIK_BINARY,CONSUL_BINARY,PUBLIC_METRICS,PUBLIC_MIXINS,PUBLIC_ALERTS ${{ matrix.command }}
       - name: Keep the timeline and the logs of a bad day
         if: failure() && (contains(matrix.command, 'bad-day') || contains(matrix.command, 'ordinary-days'))
         uses: actions/upload-artifact@v7

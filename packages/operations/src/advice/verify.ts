@@ -227,7 +227,7 @@ function sparedWarnings(census: Census): readonly string[] {
   if (spared === 0) return [];
   return [
     `Not queried, because VictoriaMetrics would count that as a reader: ${counted(spared, "metric")} that no reader names. ` +
-      "The saving of their series is predicted from the rules, and their samples are not counted.",
+      "Their results are looked up in the index of the whole day, and their samples are not counted.",
   ];
 }
 

@@ -57,6 +57,8 @@ interface Reach {
   readonly metrics: Set<string>;
   /** The labels that its results keep of their inputs, by the results' metric. */
   readonly labels: Map<string, Set<string>>;
+  /** The labels of its inputs. */
+  readonly inputLabels: Set<string>;
   /** The results, by their ids. */
   readonly results: Map<string, Metric>;
   /** The input series that are stored as well. */
@@ -114,6 +116,7 @@ export async function subjectsOfRules(request: RulesRequest): Promise<RuleSubjec
       const reach = reaches.get(key) ?? {
         metrics: new Set(),
         labels: new Map(),
+        inputLabels: new Set(),
         results: new Map(),
         kept: 0,
         maxSeries: Infinity,
@@ -121,6 +124,7 @@ export async function subjectsOfRules(request: RulesRequest): Promise<RuleSubjec
       };
       reaches.set(key, reach);
       reach.metrics.add(input.name);
+      for (const { name } of input.labels) reach.inputLabels.add(name);
       for (const { metric, cap } of results) {
         reach.metrics.add(metric.name);
         reach.results.set(metric.id, metric);
@@ -137,10 +141,8 @@ export async function subjectsOfRules(request: RulesRequest): Promise<RuleSubjec
       previous = input;
     },
   });
-  if (census.values().some(({ isSpared }) => isSpared)) {
-    const listed = new Set(await request.servers.aggregated.metricNames(range));
-    predictSpared(census, [...reaches.values()], replaced, listed);
-  }
+  if (census.values().some(({ isSpared }) => isSpared))
+    await countSpared(census, [...reaches.values()], replaced, request);
   const gaps = result.unchecked.filter(({ kind }) => kind === "missing-series");
   const broken = new Map(result.expressions?.broken.map((each) => [keyOf(each), each.reasons]));
   const lacking = new Map<Reach | undefined, string | undefined>();
@@ -204,32 +206,57 @@ export async function subjectsOfRules(request: RulesRequest): Promise<RuleSubjec
 }
 
 /**
- * Gives the spared metrics the counts that the dry run predicts, and so their unread results.
- *
- * @param listed - The names in the aggregated side's index. What that lacks has not arrived.
+ * Gives the spared metrics, and so their unread results, the counts that the dry run predicts, as
+ * far as the aggregated side's index has such results.
  */
-function predictSpared(
+async function countSpared(
   census: Map<string, NonNullable<ReturnType<Census["get"]>>>,
   reaches: readonly Reach[],
   replaced: ReadonlyMap<string, number>,
-  listed: ReadonlySet<string>,
-): void {
+  request: RulesRequest,
+): Promise<void> {
+  const listed = new Set(await request.servers.aggregated.metricNames(request.range));
   const hasSpared = ({ metrics }: Reach): boolean =>
     [...metrics].some((name) => census.get(name)?.isSpared);
-  const results = Map.groupBy(
-    reaches.flatMap((reach) => [...reach.results.values()]),
-    ({ name }) => name,
-  );
   for (const name of new Set(reaches.filter(hasSpared).flatMap(({ metrics }) => [...metrics]))) {
     const { raw, aggregated, isSpared } = census.get(name) ?? {
       raw: 0,
       aggregated: Number(listed.has(name)),
       isSpared: true,
     };
-    const passed = Math.max(0, raw - (replaced.get(name) ?? 0));
-    if (isSpared && aggregated > 0)
-      census.set(name, { raw, aggregated: passed + (results.get(name)?.length ?? 0), isSpared });
+    if (!isSpared || aggregated === 0) continue;
+    let count = Math.max(0, raw - (replaced.get(name) ?? 0));
+    for (const reach of reaches.filter(({ labels }) => labels.has(name))) {
+      const predicted = [...reach.results.values()].filter((each) => each.name === name).length;
+      // The index has a native histogram under other names.
+      const indexed = listed.has(name) ? await indexedResults(reach, name, [], request) : Infinity;
+      count += Math.min(predicted, indexed);
+    }
+    census.set(name, { raw, aggregated: count, isSpared });
   }
+}
+
+/**
+ * How many series of a metric in the aggregated side's index have none of the labels that a rule
+ * removes. The others are inputs from before the rule.
+ *
+ * @param needed - Labels that they must have.
+ */
+async function indexedResults(
+  { inputLabels, results }: Reach,
+  metric: string,
+  needed: readonly string[],
+  { servers: { aggregated }, range }: RulesRequest,
+): Promise<number> {
+  const removed = new Set(inputLabels);
+  for (const { labels } of results.values().filter(({ name }) => name === metric))
+    for (const { name } of labels) removed.delete(name);
+  removed.delete("__name__");
+  const selector = selectorOfName(metric, [
+    ...[...removed].map((label) => ({ label, operator: "=", value: "" }) as const),
+    ...needed.map((label) => ({ label, operator: "!=", value: "" }) as const),
+  ]);
+  return (await aggregated.indexedSeries(selector, probesOf(range).endMillis)).get(metric) ?? 0;
 }
 
 /** Whether no series, today's or a later one, can meet both lists of conditions. */
@@ -254,10 +281,10 @@ function whyNotInForce(isUnchanged: boolean, lackingLabel: string | undefined): 
 }
 
 /** A label that a rule keeps, and that its results on the aggregated side lack. */
-async function lackingLabelOf(
-  { labels, results }: Reach,
-  { servers: { aggregated }, census, range }: RulesRequest,
-): Promise<string | undefined> {
+async function lackingLabelOf(reach: Reach, request: RulesRequest): Promise<string | undefined> {
+  const { labels, results } = reach;
+  const { servers, census, range } = request;
+  const { aggregated } = servers;
   const probes = probesOf(range);
   const lastProbe = {
     ...probes,
@@ -267,17 +294,19 @@ async function lackingLabelOf(
   const hasFewer = sumOf(census, labels.keys()).aggregated < results.size;
   for (const [metric, kept] of labels) {
     const name = census.get(metric)?.storedAs ?? metric;
-    const mayAsk = hasFewer && !census.get(metric)?.isSpared;
+    const isSpared = census.get(metric)?.isSpared === true;
+    const isInResults = async (label: string): Promise<boolean> => {
+      if (isSpared) return (await indexedResults(reach, metric, [label], request)) > 0;
+      const query = `count(${selectorOfName(name, [{ label, operator: "!=", value: "" }])})`;
+      return (await aggregated.ask(query, lastProbe)).length > 0;
+    };
     const listed = await aggregated.labelNames(name, range);
     // The index may have a spared histogram under other names.
-    if (census.get(metric)?.isSpared && listed.length === 0) continue;
+    if (isSpared && listed.length === 0) continue;
     // VictoriaMetrics lists no label at all for a series that has only its name.
     for (const label of kept.difference(new Set(["__name__"]))) {
       // A store also lists the labels of the inputs that it got before the rule.
-      const query = `count(${selectorOfName(name, [{ label, operator: "!=", value: "" }])})`;
-      const isLacking =
-        !listed.includes(label) ||
-        (mayAsk && (await aggregated.ask(query, lastProbe)).length === 0);
+      const isLacking = !listed.includes(label) || (hasFewer && !(await isInResults(label)));
       if (isLacking) return `the label ${label} of ${metric}`;
     }
   }
