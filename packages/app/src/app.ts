@@ -116,7 +116,8 @@ export class App implements AsyncDisposable {
    * re-entrant.
    *
    * @param options - `deadlineMillis` limits only the wait; `signal` also aborts the signal of the
-   *   work.
+   *   work. `ifFree` gives up if the lock is taken. `atLeastSeconds` also keeps it taken after
+   *   short work, so that a job that every replica schedules runs once.
    * @returns The result of the work.
    * @throws What the work throws; OwnershipLostError if the lock was lost before the work ended;
    *   WaitCancelledError, whose `holder` says who had the lock, and is undefined if the store did

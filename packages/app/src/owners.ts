@@ -33,6 +33,7 @@ import {
   openSession,
   type Ownership,
   type Session,
+  tryLimitMillis,
   WaitCancelledError,
 } from "@quorate/recipes";
 import type { AppMetrics } from "./metrics.ts";
@@ -60,9 +61,17 @@ export interface LockOptions extends CallOptions {
   readonly signal?: AbortSignal;
   /**
    * Gives up at once if somebody has the lock. `deadlineMillis` is then 10,000 by default.
+   * This keeps runs from overlapping; a scheduled job needs `atLeastSeconds` to run only once.
    * @default false
    */
   readonly ifFree?: boolean;
+  /**
+   * Keeps the lock for so many seconds from the call, even if the work ends earlier or the process
+   * exits. The call does not wait for that. Implies `ifFree`, and gives up on a store that has not
+   * responded within half of this time.
+   * @default none
+   */
+  readonly atLeastSeconds?: number;
 }
 
 /** Options of {@link App.lead}. */
@@ -86,7 +95,6 @@ interface Job<Result> {
 }
 
 const foreverMillis = 2 ** 31 - 1;
-const ifFreeMillis = 10_000;
 const pauseMillis = 200;
 /** A release that takes longer continues in the background. */
 const releaseMillis = 1_000;
@@ -130,14 +138,9 @@ export class Owners {
   ): Promise<Result> {
     const mutex = new Mutex(name);
     this.#check(`take the lock "${name}"`, name, work);
-    checkOptions(`take the lock "${name}"`, options, { ...callOptionNames, ifFree: true });
+    const { ifFree, atLeastSeconds, deadlineMillis } = settingsOf(name, options);
     const { clock, timers } = this.#client.runtime;
     const askedMillis = clock.monotonicMillis();
-    const { ifFree = false, deadlineMillis = ifFree ? ifFreeMillis : undefined } = options;
-    if (typeof ifFree !== "boolean")
-      throw new InvalidArgumentError(
-        `Cannot take the lock "${name}": expected ifFree to be true or false`,
-      );
     using deadline =
       deadlineMillis === undefined ? undefined : new Deadline(timers, deadlineMillis);
     const ended = AbortSignal.any(
@@ -155,7 +158,10 @@ export class Owners {
       return result;
     };
     const value = JSON.stringify({ holder, askedAt: new Date(clock.wallMillis()) });
-    const take = (session: Session) => mutex.lockAs(value, session, signal, !ifFree);
+    const take = (session: Session) =>
+      ifFree
+        ? mutex.tryLockAs(value, session, signal, atLeastSeconds)
+        : mutex.lockAs(value, session, signal);
     const running = this.#running.get(name);
     if (ifFree && running !== undefined)
       throw new WaitCancelledError(`get the lock "${name}"`, undefined, holder);
@@ -349,6 +355,25 @@ export class Owners {
     const released = Promise.resolve(ownership[Symbol.asyncDispose]());
     await within(this.#client.runtime.timers, releaseMillis, released, waiting);
   }
+}
+
+/** Checks the options of a lock, and fills in their defaults. */
+function settingsOf(name: string, options: LockOptions) {
+  const doing = `take the lock "${name}"`;
+  checkOptions(doing, options, { ...callOptionNames, ifFree: true, atLeastSeconds: true });
+  const { atLeastSeconds, ifFree = atLeastSeconds !== undefined, deadlineMillis } = options;
+  const invalid = (why: string) => new InvalidArgumentError(`Cannot ${doing}: ${why}`);
+  if (typeof ifFree !== "boolean") throw invalid("expected ifFree to be true or false");
+  if (atLeastSeconds !== undefined) {
+    if (!Number.isSafeInteger(atLeastSeconds) || atLeastSeconds < 1)
+      throw invalid("expected atLeastSeconds to be a whole number above 0");
+    if (!ifFree) throw invalid("with atLeastSeconds it never waits; leave out ifFree: false");
+  }
+  return {
+    ifFree,
+    atLeastSeconds,
+    deadlineMillis: ifFree ? tryLimitMillis(atLeastSeconds, deadlineMillis) : deadlineMillis,
+  };
 }
 
 function ownedOf(ownership: Ownership, signal: AbortSignal): Owned {

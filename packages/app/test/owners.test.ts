@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { test } from "node:test";
-import { type App, join, type Owned } from "@quorate/app";
+import { type App, join, type Owned, type Work } from "@quorate/app";
 import { connect } from "@quorate/client";
 import {
   SeededRandom,
@@ -143,6 +143,75 @@ test("a wait that ends says who has the lock, or that the store is away; ifFree 
   for (const _ of "abc") await holderFor(other, { deadlineMillis: 30_000 }, 30_001);
   const warned = warnings.filter((line) => line.includes("so far"));
   assert.deepEqual(warned, [...new Set(warned)], "an outage is not logged for each task");
+});
+
+/** Calls a job that must run once, and says how that has ended. */
+function tick(app: App, work: Work<unknown> = () => "ran", options: object = {}): Promise<unknown> {
+  return app
+    .withLock("report", work, { atLeastSeconds: 30, ...options })
+    .catch((error) => (error.holder === undefined ? error.message : "skipped"));
+}
+
+test("a lock is kept for its least time after work that returns or throws, and after closing", async () => {
+  for (const outcome of ["ran", "no paper"]) {
+    const { store, pass, open, keys } = start();
+    const [one, other] = [await open(), await open()];
+    const soon = async (call: Promise<unknown>) => (await Promise.all([call, pass(100)]))[0];
+    const work = () => (outcome === "ran" ? outcome : Promise.reject(new Error(outcome)));
+    assert.equal(await soon(tick(one, work)), outcome);
+    assert.equal(await soon(tick(one)), "skipped");
+    await Promise.all([one.close(), pass(29_000)]);
+    assert.equal(await soon(tick(other)), "skipped");
+    assert.equal(store.copy().leases.size, 2, "a refused caller leaves only its session");
+    await pass(2_000);
+    assert.deepEqual(keys(), []);
+    assert.equal(await soon(tick(other)), "ran");
+  }
+});
+
+test("work that outlasts the least time holds the lock until it ends, and no longer", async () => {
+  const { pass, open, keys } = start();
+  const [one, other] = [await open(), await open()];
+  const mayEnd = Promise.withResolvers<string>();
+  const long = tick(one, () => mayEnd.promise);
+  await pass(100_000);
+  assert.equal((await Promise.all([tick(other), pass(100)]))[0], "skipped");
+  mayEnd.resolve("ran");
+  assert.equal((await Promise.all([long, pass(100)]))[0], "ran");
+  assert.deepEqual(keys(), []);
+});
+
+test("a waiter waits out the least time, also beside a longer name", async () => {
+  for (const hasNeighbour of [false, true]) {
+    const { pass, open } = start();
+    const [one, other] = [await open(), await open()];
+    if (hasNeighbour) void other.withLock("report/7", ({ signal }) => once(signal, "abort"));
+    await pass(100);
+    let hasRun = false;
+    void tick(one, () => void other.withLock("report", () => (hasRun = true)));
+    await pass(29_000);
+    assert.equal(hasRun, false);
+    await pass(3_000);
+    assert.equal(hasRun, true);
+  }
+});
+
+test("a caller that reaches the store late gives up, since the job may have run meanwhile", async () => {
+  const { store, pass, open } = start();
+  const app = await open();
+  store.stop();
+  const late = tick(app, () => "ran", { deadlineMillis: 60_000 });
+  await pass(15_001);
+  store.start();
+  await pass(10_000);
+  assert.match(String(await late), /^Cannot get the lock "report"/);
+});
+
+test("a least time is a whole number of seconds, and cannot be combined with waiting", async () => {
+  const app = await start().open();
+  for (const atLeastSeconds of [0, 1.5, "30"])
+    assert.match(String(await tick(app, undefined, { atLeastSeconds })), /whole number above 0/);
+  assert.match(String(await tick(app, undefined, { ifFree: false })), /never waits/);
 });
 
 test("a deadline limits only the wait for a lock, and a signal also stops the work", async () => {

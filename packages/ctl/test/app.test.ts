@@ -37,6 +37,7 @@ async function assertGrants(output: string, asRoot: readonly string[]): Promise<
         app.fetch("http://none/").catch((error) => assert.ok(error.code === "no-instance", error)),
     ],
     ["--lock invoices", () => app.withLock("invoices", () => undefined)],
+    ["--lock report", () => app.withLock("report", () => undefined, { atLeastSeconds: 600 })],
     ["--lead reporter", () => app.lead("reporter", () => stop.abort(), { signal: stop.signal })],
     ["--rules", () => app.followRules()],
   ] as const) {

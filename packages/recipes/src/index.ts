@@ -8,6 +8,7 @@ export {
 } from "./errors.ts";
 export type { InstanceEvent, InstanceWatch } from "./instance-watch.ts";
 export { type InstanceInit, toInstance } from "./instance.ts";
+export { tryLimitMillis } from "./least-time.ts";
 export { Lock, Mutex, type WaitOptions } from "./mutex.ts";
 export { Ownership } from "./ownership.ts";
 export { ReadWriteLock } from "./read-write-lock.ts";

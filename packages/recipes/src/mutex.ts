@@ -3,6 +3,7 @@ import { Deadline } from "@quorate/platform";
 
 import { checkName, checkWait } from "./arguments.ts";
 import { WaitCancelledError } from "./errors.ts";
+import { tryQueueAndKeep } from "./least-time.ts";
 import { Ownership } from "./ownership.ts";
 import { exclusive, findPlace, holderOf, joinQueue, waitForHead } from "./owner-queue.ts";
 import type { Session } from "./session.ts";
@@ -51,27 +52,35 @@ export class Mutex {
    */
   async lock(session: Session, options: WaitOptions = {}): Promise<Lock> {
     checkWait(this.name, session, options);
-    return await this.lockAs("", session, options.signal, true);
+    return await this.lockAs("", session, options.signal);
+  }
+
+  /** Works like {@link Mutex.lock}, with a value that names the holder. @internal */
+  async lockAs(value: string, session: Session, signal: AbortSignal | undefined): Promise<Lock> {
+    return new Lock(await waitForHead(await joinQueue(session, this.name, value, signal), signal));
   }
 
   /**
-   * Works like {@link Mutex.lock}, with a value that names the holder.
+   * Works like {@link Mutex.tryLock}, with a value that names the holder.
    *
-   * @param isPatient - Otherwise it throws WaitCancelledError if somebody has the lock.
+   * @param signal - Must abort within `tryLimitMillis`.
+   * @param atLeastSeconds - How long the lock stays taken, even if it is released earlier.
+   * @throws WaitCancelledError with a `holder` if somebody has the lock.
    * @internal
    */
-  async lockAs(
+  async tryLockAs(
     value: string,
     session: Session,
-    signal: AbortSignal | undefined,
-    isPatient: boolean,
+    signal: AbortSignal,
+    atLeastSeconds: number | undefined,
   ): Promise<Lock> {
     const { name } = this;
-    if (isPatient)
-      return new Lock(await waitForHead(await joinQueue(session, name, value, signal), signal));
-    const attempt = await tryQueue(session, name, value, signal, { admission: exclusive });
+    const attempt =
+      atLeastSeconds === undefined
+        ? await tryQueue(session, name, value, signal, { admission: exclusive })
+        : await tryQueueAndKeep(session, name, value, signal, atLeastSeconds);
     if (attempt.head !== undefined) return new Lock(attempt.head);
-    throw new WaitCancelledError(`wait for "${name}/"`, undefined, holderOf(attempt.blocker));
+    throw new WaitCancelledError(`get the lock "${name}"`, undefined, holderOf(attempt.blocker));
   }
 
   /**

@@ -98,9 +98,12 @@ export interface Occupants {
   readonly revision: number;
 }
 
-interface JoinOptions {
+/** Options of {@link joinQueue}. @internal */
+export interface JoinOptions {
   readonly conflicts?: Conflicts | undefined;
   readonly isOnePlace?: boolean;
+  /** A lease that gets a key of its own at the same place, and keeps the place until it ends. */
+  readonly keptBy?: bigint | undefined;
 }
 
 /** Joins only if the queue's range is empty, and otherwise reads `limit` keys; 0 means all. */
@@ -183,7 +186,7 @@ export async function joinQueue(
 async function createKey(
   attempt: { session: Session; name: string; key: string; value: Bytes; isRepeated: boolean },
   signal: AbortSignal | undefined,
-  { conflicts, ifEmpty }: JoinOptions & Partial<IfEmpty>,
+  { conflicts, ifEmpty, keptBy }: JoinOptions & Partial<IfEmpty>,
 ): Promise<number | Occupants> {
   const { session, name, key, value } = attempt;
   const queue = { prefix: `${name}/` };
@@ -191,6 +194,9 @@ async function createKey(
   const empty = ifEmpty === undefined ? ranges : [...ranges, queue];
   const reads = ranges.map((range) => op.get(range, { limit: 1 }));
   if (ifEmpty !== undefined) reads.push(op.get(queue, oldestFirst(ifEmpty.limit)));
+  const puts = [op.put(key, value, { lease: session.leaseId })];
+  if (keptBy !== undefined)
+    puts.push(op.put(`${name}/${keptBy.toString(16)}`, value, { lease: keptBy }));
   const either = AbortSignal.any([signal, session.lost].filter((each) => each !== undefined));
   for (;;) {
     assertWaiting(session, signal, `queue for "${name}"`);
@@ -198,7 +204,7 @@ async function createKey(
       const joined = await session.client
         .txn()
         .if(compare.missing(key), ...empty.map((range) => compare.createRevision(range, "==", 0)))
-        .then(op.put(key, value, { lease: session.leaseId }))
+        .then(...puts)
         .else(op.get(key), ...reads)
         .commit({ signal: either });
       if (joined.succeeded) return joined.revision;

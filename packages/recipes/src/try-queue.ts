@@ -22,8 +22,8 @@ import {
   look,
   readOldest,
   type Admission,
-  type Conflicts,
   type HeadPlace,
+  type JoinOptions,
   type Occupants,
   type QueuePlace,
 } from "./owner-queue.ts";
@@ -48,14 +48,14 @@ export async function tryQueue(
   name: string,
   value: Bytes,
   signal: AbortSignal | undefined,
-  { admission, conflicts }: { readonly admission: Admission; readonly conflicts?: Conflicts },
+  { admission, ...options }: JoinOptions & { readonly admission: Admission },
 ): Promise<Attempt> {
   const ifEmpty = { limit: admission.limit };
-  const joined = await joinQueue(session, name, value, signal, { conflicts, ifEmpty });
+  const joined = await joinQueue(session, name, value, signal, { ...options, ifEmpty });
   if ("kvs" in joined) {
     const blocker = await findBlocker(session, `${name}/`, joined, signal, admission);
     if (blocker !== undefined) return { blocker };
-    const place = await joinQueue(session, name, value, signal, { conflicts });
+    const place = await joinQueue(session, name, value, signal, options);
     return await stayIfAdmitted(place, signal, admission);
   }
   // The key that a repeated transaction has found may be a waiting place of an earlier process.

@@ -205,6 +205,22 @@ export const serviceMutants: readonly Mutant[] = [
       "    return stayIfAdmitted(await joinQueue(session, name, value, signal), signal, admission);\n",
   },
   {
+    name: "least-time-ends-with-the-session",
+    row: "K11",
+    fault: "binds the key that keeps a lock for its least time to the holder's session",
+    file: "packages/recipes/src/owner-queue.ts",
+    find: "{ lease: keptBy }",
+    replace: "{ lease: session.leaseId }",
+  },
+  {
+    name: "late-caller-repeats-the-job",
+    row: "K11",
+    fault: "lets a caller try for a lock for longer than its least time",
+    file: "packages/recipes/src/least-time.ts",
+    find: "Math.min(wantedMillis, atLeastSeconds * 500)",
+    replace: "wantedMillis",
+  },
+  {
     name: "fence-always-holds",
     needsSeeds: true,
     focus: "leases",

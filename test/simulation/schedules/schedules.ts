@@ -4,6 +4,7 @@ import { consensusSchedules } from "./consensus-schedules.ts";
 import { consulSchedules } from "./consul-schedules.ts";
 import { deputySchedules } from "./deputy-schedules.ts";
 import { discoverySchedules, mirrorSchedules } from "./discovery-schedules.ts";
+import { jobSchedules } from "./job-schedules.ts";
 import { joinSchedules } from "./join-schedules.ts";
 import type { Schedule } from "./schedule.ts";
 import { overloadSchedules } from "./overload-schedules.ts";
@@ -28,6 +29,7 @@ export const schedules: readonly Schedule[] = [
   ...partSchedules,
   ...overloadSchedules,
   ...consulSchedules,
+  ...jobSchedules,
   ...joinSchedules,
   ...rollbackSchedules,
   ...closingSchedules,

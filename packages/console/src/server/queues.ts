@@ -159,7 +159,9 @@ async function describe(client: Client, name: string, all: readonly KeyValue[]):
   const kvs = results
     .flatMap((result) => result.kvs)
     .filter((kv) => lastHexOf(kv) === hexOf(kv.lease))
-    .filter((kv) => first.some(({ createRevision }) => createRevision === kv.createRevision));
+    .filter((kv) => first.some(({ createRevision }) => createRevision === kv.createRevision))
+    // A lock that is kept for a least time has two keys of one revision, which are one holder.
+    .filter((kv, at, sorted) => kv.createRevision !== sorted[at - 1]?.createRevision);
   const values = kvs.map(({ value }) => shownValue(value));
   const kind = kindOf(name, values);
   const roleAt = (place: number): QueueEntry["role"] => {

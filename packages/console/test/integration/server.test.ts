@@ -11,7 +11,7 @@ import { join } from "node:path";
 import { json } from "node:stream/consumers";
 import { test } from "node:test";
 import * as fc from "fast-check";
-import { connect, op, prefixEnd } from "@quorate/client";
+import { connect, op, op, prefixEnd } from "@quorate/client";
 import type { ClusterView, KeyList, Page, Queue, ServiceNames } from "@quorate/console";
 import { keyBytes, keyText } from "@quorate/platform";
 import { startAgent } from "../../../../test/support/agent-program.ts";
@@ -174,6 +174,14 @@ test("a restricted user sees its locks and Consul's semaphores, but no key that 
   const value = JSON.stringify({ holder: "cart/1", askedAt: new Date(7_000) });
   await client.put(`jobs/order/a-1@${lease.toString(16)}`, value, { lease });
   await client.put("jobs/build/1fcd208495d565ef", "");
+  const kept = await client.lease.grant(600, { id: lease + 1n });
+  const places = [lease, kept.id].map((id) =>
+    op.put(`jobs/report/${id.toString(16)}`, "", { lease: id }),
+  );
+  await client
+    .txn()
+    .then(...places)
+    .commit();
   const { auth } = client;
   for (const name of ["root", "ann"]) {
     await auth.userAdd({ name, password: "pass" });
@@ -198,10 +206,11 @@ test("a restricted user sees its locks and Consul's semaphores, but no key that 
   assert.deepEqual(shown, [
     ["jobs/nightly lock", "holds "],
     ["jobs/order lock", "holds "],
+    ["jobs/report lock", "holds "],
     ["jobs/sem/ Consul semaphore of 1", "holds two", "waits one"],
   ]);
   const { holder, askedMillis } = items[1]?.entries[0] ?? {};
-  assert.deepEqual([total, holder, askedMillis], [3, "cart/1", 7_000]);
+  assert.deepEqual([total, holder, askedMillis], [4, "cart/1", 7_000]);
 });
 
 test("over TLS the console trusts the CA in the member's file, and without it reports no member as down", async (t) => {

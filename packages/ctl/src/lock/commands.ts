@@ -1,4 +1,4 @@
-import { command, count, type Node, toggle } from "@quorate/program";
+import { command, count, duration, type Node, toggle } from "@quorate/program";
 import type { Context } from "../program/context.ts";
 
 const ttl = count({
@@ -17,9 +17,23 @@ export const lockCommands: ReadonlyArray<Node<Context>> = [
     name: "lock",
     summary: "wait for a lock, and hold it while a command runs",
     operands: "NAME [COMMAND...]",
-    details: aroundCommand,
-    examples: [["lock jobs/nightly -- ./report.sh --all", "on one machine at a time"]],
-    flags: { ttl },
+    details:
+      `${aroundCommand}\n` +
+      "A COMMAND that is skipped because the lock is taken counts as a success: the exit code is 0,\n" +
+      "and only a terminal gets a message. For a job in several crontabs, use --at-least: with\n" +
+      "--if-free alone, a host that starts after the job has ended runs it again.",
+    examples: [
+      ["lock jobs/nightly -- ./report.sh --all", "on one machine at a time"],
+      ["lock jobs/nightly --at-least 5m -- ./report.sh", "on only one of the machines"],
+    ],
+    flags: {
+      ttl,
+      "if-free": toggle({ help: "skip COMMAND if the lock is taken, instead of waiting" }),
+      "at-least": duration({
+        range: ["1s", "8760h"],
+        help: "keep the lock this long, even if COMMAND ends earlier; implies --if-free",
+      }),
+    },
     load: async () => (await import("./own.ts")).lock,
   }),
   command({

@@ -2,7 +2,15 @@
 import { once } from "node:events";
 import type { Header, KeyValue } from "@quorate/client";
 import { CommandLineError } from "@quorate/program";
-import { Election, Mutex, openSession, type Ownership, type Session } from "@quorate/recipes";
+import {
+  Election,
+  Mutex,
+  openSession,
+  type Ownership,
+  type Session,
+  tryLimitMillis,
+  WaitCancelledError,
+} from "@quorate/recipes";
 import { bytesOf } from "../keys/key-range.ts";
 import { runChild } from "../program/child.ts";
 import type { Context } from "../program/context.ts";
@@ -17,19 +25,42 @@ interface Claim {
   readonly acquire: (session: Session) => Promise<Ownership>;
 }
 
+interface LockFlags {
+  readonly ttl: number;
+  readonly "if-free": boolean;
+  readonly "at-least": number | undefined;
+}
+
 /** Holds a lock. */
-export function lock(
+export async function lock(
   context: Context,
-  { ttl }: { readonly ttl: number },
+  { ttl, "if-free": ifFree, "at-least": atLeastMillis }: LockFlags,
   [name = "", ...command]: readonly string[],
 ): Promise<void> {
   checkName(name);
-  return own(context, {
-    what: `the lock "${name}"`,
-    ttlSeconds: ttl,
-    command,
-    acquire: (session) => new Mutex(name).lock(session, { signal: context.signal }),
-  });
+  const { output, signal } = context;
+  const mutex = new Mutex(name);
+  const claim = { what: `the lock "${name}"`, ttlSeconds: ttl, command };
+  if (!ifFree && atLeastMillis === undefined)
+    return own(context, { ...claim, acquire: (session) => mutex.lock(session, { signal }) });
+
+  const atLeastSeconds = atLeastMillis && Math.ceil(atLeastMillis / 1_000);
+  const limitMillis = tryLimitMillis(atLeastSeconds, context.globals["command-timeout"]);
+  const deadline = AbortSignal.timeout(Math.ceil(limitMillis));
+  const acquire = (session: Session): Promise<Ownership> =>
+    mutex.tryLockAs("", session, AbortSignal.any([signal, deadline]), atLeastSeconds);
+  try {
+    await own(context, { ...claim, acquire });
+  } catch (error) {
+    if (!(error instanceof WaitCancelledError) || signal.aborted) throw error;
+    if (error.holder === undefined) {
+      const why = `the store has not responded within ${limitMillis / 1_000} s`;
+      throw new Failure("badConnection", `Cannot get ${claim.what}: ${why}`, error);
+    }
+    if (command.length === 0) throw new Failure("error", error.message, error);
+    // cron mails whatever a job prints, and all hosts but one skip each run.
+    if (output.isTerminal) output.note(`${error.message}; the command is skipped`);
+  }
 }
 
 /** Campaigns in an election, or with `--listen` prints each leader. */

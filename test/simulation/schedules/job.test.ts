@@ -1,0 +1,4 @@
+import { jobSchedules } from "./job-schedules.ts";
+import { playSchedules } from "./play-schedules.ts";
+
+playSchedules(jobSchedules);
