@@ -52,7 +52,7 @@ jobs:
         with:
           node-version: "^26.15"
       - uses: actions/setup-go@v7
-        if: contains(matrix.command, 'bad-day') || contains(matrix.command, 'ordinary-days') || contains(matrix.command, '--vet')
+        if: contains(matrix.command, 'bad-day') || contains(matrix.command, 'ordinary-days') || contains(matrix.command, '--vet') || matrix.command == 'npm test -- nightly'
         with:
           go-version-file: test/scenarios/bad-day/go/go.mod
           cache-dependency-path: test/scenarios/bad-day/go/go.sum

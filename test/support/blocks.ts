@@ -19,7 +19,7 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { connect } from "node:net";
 import { tmpdir } from "node:os";
@@ -69,6 +69,13 @@ export function testBlocks(path: string, markdown: string, isInterop: boolean): 
       });
     }
   });
+}
+
+/** The first block of a language in a document, for a test that runs it in its own way. */
+export function blockOf(path: string, language: string): string {
+  const blocks = parseBlocks(readFileSync(join(root, path), "utf8"));
+  const block = blocks.find((each) => each.language === language);
+  return block?.text ?? assert.fail(`${path} has no block of ${language}`);
 }
 
 function parseBlocks(markdown: string): readonly Block[] {

@@ -1,11 +1,13 @@
 /** `lock` and `elect` around a command. */
 import assert from "node:assert/strict";
-import { readFile } from "node:fs/promises";
+import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { fileURLToPath } from "node:url";
+import { blockOf } from "../../../../test/support/blocks.ts";
 import { ChildProgram } from "../../../../test/support/child-program.ts";
 import { until } from "../../../../test/support/deadline.ts";
+import { root } from "../../../../test/support/documents.ts";
 import {
   type MemberInProcess,
   startMemberInProcess,
@@ -50,6 +52,36 @@ test("commands run one at a time with increasing fencing tokens, and their exit 
   );
   assert.equal((await run("lock turns no-such-program")).code, 127);
   assert.equal(await ok("lease list"), "found 0 leases\n");
+});
+
+test("--if-free skips a command in silence while the lock is taken, and fails without a command", async () => {
+  await using holder = start("lock", "busy");
+  await holder.output(/busy/);
+  const { code, stdout, stderr } = await run("lock busy --if-free -- false");
+  assert.deepEqual([code, stdout, stderr], [0, "", ""]);
+  const bare = await run("lock busy --if-free");
+  assert.equal(bare.code, 1);
+  assert.match(bare.stderr, /Cannot get the lock "busy": it is held by/);
+  for (const _ of "ab") assert.equal((await run("lock idle --if-free -- false")).code, 1);
+});
+
+test("the manual's crontab line runs its job on one of three hosts, and the others say nothing", async () => {
+  const line = blockOf("deploy/manual/locks.md", "crontab").trim().split("\n").at(-1) ?? "";
+  const command = line.split(" ").slice(5).join(" ");
+  await writeFile(join(member.directory, "report.sh"), "#!/bin/sh\necho ran\n", { mode: 0o755 });
+  const environment = {
+    HOME: member.directory,
+    PATH: `${root}node_modules/.bin:${process.env["PATH"]}`,
+    QUORATECTL_ENDPOINTS: member.endpoint,
+    QUORATECTL_COMMAND_TIMEOUT: "2m",
+  };
+  const cron = async () => {
+    const end = await ChildProgram.run("/bin/sh", ["-c", command], { environment });
+    return `${end.code} ${end.stdout}${end.stderr}`;
+  };
+  // The third host starts after the job and its quoratectl have ended.
+  const ends = [...(await Promise.all([cron(), cron()])), await cron()];
+  assert.deepEqual(ends.toSorted(), ["0 ", "0 ", "0 ran\n"]);
 });
 
 test("the loss of the lock ends the command and its children, even if they ignore SIGTERM", async () => {
