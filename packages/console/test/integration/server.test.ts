@@ -11,7 +11,7 @@ import { join } from "node:path";
 import { json } from "node:stream/consumers";
 import { test } from "node:test";
 import * as fc from "fast-check";
-import { connect, op, op, prefixEnd } from "@quorate/client";
+import { connect, op, prefixEnd } from "@quorate/client";
 import type { ClusterView, KeyList, Page, Queue, ServiceNames } from "@quorate/console";
 import { keyBytes, keyText } from "@quorate/platform";
 import { startAgent } from "../../../../test/support/agent-program.ts";
