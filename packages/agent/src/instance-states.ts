@@ -5,7 +5,7 @@
 import { createHash } from "node:crypto";
 import { type Caller, finds } from "@quorate/consul-api";
 import { type Call, HttpError } from "@quorate/http";
-import { type Catalog, type Instance, isProgram } from "@quorate/registry";
+import type { Catalog, Instance } from "@quorate/registry";
 import { createMetricsHandler, type ExposedMetric, type Sample } from "@quorate/telemetry";
 import { instanceCatalogue } from "./agent-catalogue.ts";
 import { instancesPerStep, requireFreshCatalog, stateSamplesOf } from "./instance-series.ts";
@@ -60,7 +60,7 @@ async function* collect(
 
 /**
  * The names of an instance, except those that contain its address. An instance that registers
- * directly in the store has its address as its node, and by default as its id.
+ * directly in the store has its address as its id by default, and as its node if its host has none.
  */
 function namesOf(instance: Instance): Readonly<Record<"service" | "node" | "id", string>> {
   const { definition, node } = instance;
@@ -78,7 +78,8 @@ function namesOf(instance: Instance): Readonly<Record<"service" | "node" | "id",
  * real id would not do, because all addresses of a network are soon tried.
  */
 function standInOf(instance: Instance): string {
-  // A program moves to another row when its health changes, but keeps its lease.
-  const origin = isProgram(instance) ? instance.checks[0]?.lease : instance.createRevision;
+  // A program of 0.6.0 moves to another row when its health changes, but keeps its lease.
+  const origin =
+    instance.origin?.kind === "program" ? instance.checks[0]?.lease : instance.createRevision;
   return `${hidden}-${createHash("sha256").update(String(origin)).digest("hex").slice(0, 12)}`;
 }

@@ -206,6 +206,7 @@ export class App implements AsyncDisposable {
         `${address.replaceAll(/[^\w.:-]/g, "")}${(await isWorker()) ? `-${process.pid}` : ""}`,
       address,
       tags,
+      ...(this.#options.weight !== undefined && { weight: this.#options.weight }),
       metadata: zone === undefined ? metadata : { ...metadata, zone },
     };
     const onEvent = (event: RegistrationEvent): void => this.#report(service, event);

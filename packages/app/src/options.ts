@@ -53,13 +53,15 @@ export interface JoinOptions extends CallOptions {
   readonly tags?: readonly string[];
   /** Free text by key. @default none */
   readonly metadata?: Readonly<Record<string, string>>;
+  /** The instance's share of the traffic, from 1 to 65,535. @default 1 */
+  readonly weight?: number;
   /**
    * The zone of this process. `fetch` prefers instances in it, and the instance has it as metadata.
    * @default none
    */
   readonly zone?: string | undefined;
   /**
-   * The instance is not registered while this throws, returns false or takes a third of the TTL.
+   * The instance is critical while this throws, returns false or takes a third of the TTL.
    * @default always healthy
    */
   readonly health?: (signal: AbortSignal) => unknown;
@@ -98,6 +100,7 @@ const optionNames: OptionNames<JoinOptions> = {
   id: true,
   tags: true,
   metadata: true,
+  weight: true,
   zone: true,
   health: true,
   ttlSeconds: true,
@@ -136,7 +139,7 @@ export function checkJoinOptions(options: JoinOptions): void {
     names.filter((name) => options[name] !== undefined);
   if (service === undefined)
     problems.push(
-      ...given("port", "address", "id", "tags", "metadata", "health").map(
+      ...given("port", "address", "id", "tags", "metadata", "weight", "health").map(
         (name) => `${name}: expected a service as well`,
       ),
     );

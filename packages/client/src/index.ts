@@ -44,12 +44,16 @@ export { askAuthRevision, StoreGuard } from "./identity/store-guard.ts";
 export { acceptStore, readHistory } from "./identity/store-history.ts";
 export {
   formatInstance,
+  formatWitness,
   type Instance,
   instanceProblems,
+  type InstanceRow,
   isSameInstance,
   isServiceName,
   parseInstance,
+  steerInstance,
 } from "./instance.ts";
+export { type InstanceCheck, isUnavailable, type Steering } from "./instance-state.ts";
 export { withJsonForm } from "./json-form.ts";
 export { LeaseBatches } from "./leases/lease-batches.ts";
 export type { Lease } from "./leases/lease-holder.ts";

@@ -6,10 +6,27 @@
  *   /quorate/registry/web/host-1:8080
  *     {"address":"10.0.0.1:8080","metadata":{"zone":"a"},"tags":["blue"]}
  *
+ * It may also have a `weight`, a `check` and a `steering` (see `instance-state.ts`). While the
+ * instance must get no traffic, all of that is inside `{"unavailable":…}`. A reader that knows no
+ * health then finds no address, and so cannot call it.
+ *
+ * The row `<root><service>/` is the service's *witness*. It has no lease, and describes one running
+ * instance, as `{"id":…,"unavailable":…}`. The last instance deletes it when it deregisters, so a
+ * witness that is left alone shows a crash.
+ *
  * The recipes write such rows and the exporter reads them. Any client may write there, so rows are
  * parsed strictly. An invalid row is reported, never thrown.
  */
 import { isIPv6 } from "node:net";
+import {
+  fieldsOf,
+  type InstanceState,
+  isUnavailable,
+  isWeight,
+  readState,
+  readSteering,
+  type Steering,
+} from "./instance-state.ts";
 
 /** A running copy of a service. */
 export interface Instance {
@@ -23,10 +40,22 @@ export interface Instance {
   readonly metadata: Readonly<Record<string, string>>;
   /** Labels to select by. */
   readonly tags: readonly string[];
+  /** The share of the traffic, from 1 to 65,535. @default 1 */
+  readonly weight?: number | undefined;
 }
+
+/** A valid row of the registry. */
+export interface InstanceRow extends InstanceState {
+  readonly instance: Instance;
+  /** Why the instance must not be called: it is unhealthy or in maintenance, or this is a witness. */
+  readonly absence?: "unavailable" | "witness";
+}
+
+type Fields = Readonly<Record<string, unknown>>;
 
 const servicePattern = /^[A-Za-z0-9._-]{1,128}$/;
 const idPattern = /^[A-Za-z0-9._:-]{1,256}$/;
+const keyProblem = "the key is not <service>/<instance id>";
 const maxAddressLength = 1_024;
 /** Keeps a row well below the store's request limit. */
 const maxRowLength = 256 * 1_024;
@@ -47,6 +76,8 @@ export function instanceProblems(instance: Instance): readonly string[] {
   if (instance.id === undefined || !idPattern.test(instance.id))
     problems.push("id: expected letters, digits, . _ - :");
   problems.push(...bodyProblems(instance));
+  if (instance.weight !== undefined && !isWeight(instance.weight))
+    problems.push("weight: expected a whole number from 1 to 65535");
   if (problems.length === 0 && formatInstance(instance).length > maxRowLength) {
     problems.push(`instance: expected at most ${maxRowLength} characters of JSON`);
   }
@@ -54,9 +85,19 @@ export function instanceProblems(instance: Instance): readonly string[] {
 }
 
 /** The row's value. */
-export function formatInstance(instance: Instance): string {
-  const { address, metadata, tags } = instance;
-  return JSON.stringify({ address, metadata, tags });
+export function formatInstance(instance: Instance, state: InstanceState = {}): string {
+  return formatBody({ ...descriptionOf(instance), check: state.check }, state.steering);
+}
+
+/** The value of a witness that describes this instance. */
+export function formatWitness(instance: Instance): string {
+  return JSON.stringify({ id: instance.id, unavailable: descriptionOf(instance) });
+}
+
+/** The value of a valid row with other steering. Its other fields stay, also unknown ones. */
+export function steerInstance(text: string, change: (present: Steering) => Steering): string {
+  const body = bodyOf(fieldsOf(JSON.parse(text)));
+  return formatBody(body, change(readSteering(body["steering"]) ?? {}));
 }
 
 /**
@@ -68,13 +109,12 @@ export function formatInstance(instance: Instance): string {
 export function parseInstance(
   name: string,
   text: string,
-): { readonly instance: Instance } | { readonly problem: string } {
+): InstanceRow | { readonly problem: string } {
   const slash = name.indexOf("/");
   const service = name.slice(0, Math.max(slash, 0));
-  const id = name.slice(slash + 1);
-  if (!isServiceName(service) || !idPattern.test(id)) {
-    return { problem: "the key is not <service>/<instance id>" };
-  }
+  const isWitness = slash === name.length - 1;
+  if (!isServiceName(service) || !(isWitness || idPattern.test(name.slice(slash + 1))))
+    return { problem: keyProblem };
   if (text.length > maxRowLength) return { problem: "the value is too long" };
   let body: unknown;
   try {
@@ -85,23 +125,28 @@ export function parseInstance(
   if (typeof body !== "object" || body === null || Array.isArray(body)) {
     return { problem: "the value is not a JSON object" };
   }
-  const fields: { address?: unknown; port?: unknown; metadata?: unknown; tags?: unknown } = body;
-  const address = typeof fields.address === "string" ? withPort(fields.address, fields.port) : "";
+  const outer = fieldsOf(body);
+  const id = isWitness ? outer["id"] : name.slice(slash + 1);
+  if (typeof id !== "string" || !idPattern.test(id)) return { problem: keyProblem };
+  const fields = bodyOf(outer);
+  const { address: given, port, metadata, tags, weight } = fields;
+  const address = typeof given === "string" ? withPort(given, port) : "";
   if (address === undefined) return { problem: "port: expected a number from 1 to 65535" };
-  const candidate = {
-    address,
-    metadata: fields.metadata ?? {},
-    tags: fields.tags ?? [],
-  };
+  const candidate = { address, metadata: metadata ?? {}, tags: tags ?? [] };
   const problems = bodyProblems(candidate);
   if (problems.length > 0) return { problem: problems.join("; ") };
+  const state = readState(fields);
+  const isAbsent = isWitness || fields !== outer || isUnavailable(state);
   return {
+    ...state,
+    ...(isAbsent && { absence: isWitness ? "witness" : "unavailable" }),
     instance: {
       service,
       id,
       address,
       metadata: copyMetadata(candidate.metadata),
       tags: Array.isArray(candidate.tags) ? candidate.tags.map(String) : [],
+      ...(isWeight(weight) && { weight }),
     },
   };
 }
@@ -113,6 +158,19 @@ export function isSameInstance(left: Instance, right: Instance): boolean {
     left.id === right.id &&
     formatInstance(left) === formatInstance(right)
   );
+}
+
+function descriptionOf({ address, metadata, tags, weight }: Instance): Fields {
+  return { address, metadata, tags, weight };
+}
+
+function formatBody(fields: Fields, steering: Steering | undefined): string {
+  const body = { ...fields, steering: readSteering(steering) };
+  return JSON.stringify(isUnavailable(readState(body)) ? { unavailable: body } : body);
+}
+
+function bodyOf(outer: Fields): Fields {
+  return "address" in outer || !("unavailable" in outer) ? outer : fieldsOf(outer["unavailable"]);
 }
 
 /** @returns Undefined if the address needs the port, and that is invalid. */

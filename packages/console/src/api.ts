@@ -79,6 +79,9 @@ export interface InstanceView {
   readonly source: string;
   /** False for another program's registration, which the console cannot change. */
   readonly takesMaintenance: boolean;
+  readonly takesWeights: boolean;
+  /** False if `node` is only the host of an instance that has registered itself. */
+  readonly hasNode: boolean;
   /** Whether the instance itself or its whole node is in maintenance, if either is. */
   readonly maintenanceOf?: "instance" | "node" | undefined;
 }

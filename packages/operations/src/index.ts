@@ -125,7 +125,12 @@ export { fileSource, readLines, type TextSource, textSource } from "./series/rea
 export type { RemoteSource } from "./series/remote-source.ts";
 export type { Progress, SeriesSources } from "./series/stream-series.ts";
 export { describeCheck, failingChecks, outputOf } from "./services/check-text.ts";
-export { changeMaintenance, changeNode, instancesWith } from "./services/node-change.ts";
+export {
+  changeMaintenance,
+  changeNode,
+  changeWeights,
+  instancesWith,
+} from "./services/node-change.ts";
 export { openCatalog } from "./services/open-catalog.ts";
 export { counted } from "./text/counted.ts";
 export { expressionSource } from "./text/expression-source.ts";

@@ -12,7 +12,7 @@ export { tryLimitMillis } from "./least-time.ts";
 export { Lock, Mutex, type WaitOptions } from "./mutex.ts";
 export { Ownership } from "./ownership.ts";
 export { ReadWriteLock } from "./read-write-lock.ts";
-export type { Registration, RegistrationEvent, RegistrationState } from "./registration.ts";
+export { Registration, type RegistrationEvent, type RegistrationState } from "./registration.ts";
 export { defaultRegistryRoot, Registry } from "./registry.ts";
 export { Semaphore } from "./semaphore.ts";
 export { isPlaceInQueue } from "./session-places.ts";

@@ -49,10 +49,11 @@ export type InstanceEvent =
 export interface InstanceSource {
   readonly client: Client;
   readonly prefix: string;
-  readonly read: (kv: KeyValue) => RegisteredInstance | ForeignRow;
+  readonly read: (kv: KeyValue) => Row;
 }
 
-type Row = RegisteredInstance | ForeignRow;
+/** A row is `absent` if it is valid, but has no instance that may be called. */
+type Row = RegisteredInstance | ForeignRow | "absent";
 
 /** A watch of a registry. Iterate it once; leaving the loop ends it. */
 export class InstanceWatch implements AsyncIterable<InstanceEvent>, AsyncDisposable {
@@ -104,22 +105,22 @@ export class InstanceWatch implements AsyncIterable<InstanceEvent>, AsyncDisposa
   }
 
   *#begin({ revision, changes }: MirrorUpdate<Row>): Generator<InstanceEvent, void, undefined> {
-    const rows = changes.flatMap(({ row }) => row ?? []);
+    const rows = changes.flatMap(({ row = "absent" }) => (row === "absent" ? [] : row));
     for (const row of rows) if (!("problem" in row)) this.#rows.set(row.key, row);
     yield { kind: "snapshot", revision, instances: [...this.#rows.values()] };
     for (const row of rows) if ("problem" in row) yield { kind: "foreign", revision, row };
   }
 
   *#apply(update: MirrorUpdate<Row>): Generator<InstanceEvent, void, undefined> {
-    for (const { key, row, ...change } of update.changes) {
+    for (const { key, row = "absent", ...change } of update.changes) {
       const { revision } = update.isReload ? update : change;
-      if (row !== undefined && !("problem" in row)) {
+      if (row !== "absent" && !("problem" in row)) {
         yield* this.#set(row, revision);
         continue;
       }
       // An instance whose row has become invalid must no longer be used.
       yield* this.#remove(key, revision);
-      if (row !== undefined) yield { kind: "foreign", revision, row };
+      if (row !== "absent") yield { kind: "foreign", revision, row };
     }
   }
 

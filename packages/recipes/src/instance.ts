@@ -3,7 +3,7 @@ import { InvalidInstanceError } from "./errors.ts";
 
 /** The instance to register. */
 export type InstanceInit = Pick<Instance, "service" | "id" | "address"> &
-  Partial<Pick<Instance, "metadata" | "tags">>;
+  Partial<Pick<Instance, "metadata" | "tags" | "weight">>;
 
 /** An invalid row in the registry. */
 export interface ForeignRow {
@@ -37,6 +37,7 @@ const instanceNames: OptionNames<InstanceInit> = {
   address: true,
   metadata: true,
   tags: true,
+  weight: true,
 };
 
 /**

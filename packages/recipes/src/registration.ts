@@ -2,14 +2,15 @@
  * Keeps one instance registered: its row exists under one of our leases, or we are working on it.
  *
  *   registering --> registered --(lease lost, row removed)--> registering --> registered
- *        |              |--(health check fails)--> withdrawn --(it passes)--> registered
+ *        |              |--(check fails, or maintenance)--> withdrawn --(that ends)--> registered
  *        |              `--(another process writes the row)--> displaced
  *        `-- (another process has the row) --> displaced --(its row goes)--> registering
  *
  * A registration takes all its lease ids from one range, so it recognises its own row by the lease.
  * It writes by compare-and-set on the mod revision. Suppose a write times out: we read the row. If
  * it has our lease, the write worked. If the row is unchanged, we write again. If another process
- * has replaced it, we leave it alone.
+ * has replaced it, we leave it alone. Operators change the row's `steering` and leave its lease, and
+ * we keep what they have set.
  */
 import { setMaxListeners } from "node:events";
 
@@ -24,25 +25,29 @@ import {
   type Comparison,
   EtcdError,
   formatInstance,
+  formatWitness,
   type Instance,
+  isUnavailable,
   type KeyValue,
   LeaseLostError,
   op,
   type OptionNames,
   ServerError,
+  type Steering,
   type Txn,
   WatchCompactedError,
   type WatchEvent,
 } from "@quorate/client";
 import { Backoff, inBackground, messageOf, onAbort, sleep, within } from "@quorate/platform";
 
+import { deregister, parseRow, witnessKeyOf } from "./deregister.ts";
 import {
   InstanceConflictError,
   InvalidInstanceError,
   SessionLostError,
   WaitCancelledError,
 } from "./errors.ts";
-import { checkHealth } from "./health-check.ts";
+import { checkHealth, type HealthResult, ReportedCheck } from "./health-check.ts";
 import { toInstance, type InstanceInit } from "./instance.ts";
 import { LeaseIdRange } from "./lease-id-range.ts";
 import { Session } from "./session.ts";
@@ -75,8 +80,9 @@ export interface RegistrationOptions {
    */
   readonly onConflict?: "replace" | "fail";
   /**
-   * Checks the instance, also before its first registration. While it throws, there is no row. The
-   * signal aborts if the check takes longer than the interval, which counts as a failure.
+   * Checks the instance, also before its first registration. While it throws, the instance is
+   * critical, with the error's message as the reason, and gets no traffic. The signal aborts if the
+   * check takes longer than the interval, which counts as a failure.
    * @default always healthy
    */
   readonly health?: (signal: AbortSignal) => void | Promise<void>;
@@ -97,6 +103,8 @@ const registrationOptionNames: OptionNames<RegistrationOptions> = {
 
 /** How long the first write is retried under new leases if it takes longer than their TTL. */
 const firstWriteMillis = 10_000;
+/** The time limit of `close`, unless it is given one. */
+const leaveMillis = 10_000;
 const retryBounds = { firstMillis: 100, lastMillis: 5_000 };
 /** Time between two reads of a row that may disappear with its lease. */
 const lookMillis = 1_000;
@@ -106,6 +114,8 @@ const startingMillis = 250;
 /** An instance that is kept registered. */
 export class Registration implements AsyncDisposable {
   readonly key: string;
+  /** Whether closing has removed the row. If not, it goes when its lease ends. @internal */
+  isRevoked = false;
   readonly #client: Client;
   readonly #options: RegistrationOptions;
   readonly #closed = new AbortController();
@@ -117,7 +127,16 @@ export class Registration implements AsyncDisposable {
   #token = 0;
   /** Mod revision of our last write of the row; 0 before the first. */
   #writtenRevision = 0;
-  #isHealthy = true;
+  readonly #check: ReportedCheck;
+  /** Why the health check fails; undefined if it passes. */
+  #failure: unknown;
+  #hasPassed = false;
+  /** Whether the row lacks a change of the check, and no write is under way for it. */
+  #isBehind = false;
+  /** What operators have set, as last seen. It is kept here to survive the loss of the lease. */
+  #steering: Steering = {};
+  /** Tells the last event from the next, so that none is repeated. */
+  #lastEvent = "registering";
   /** The last write of the row. Writes run one after another. */
   #lastWrite: Promise<unknown> = Promise.resolve();
   #loops: Promise<unknown> = Promise.resolve();
@@ -128,7 +147,9 @@ export class Registration implements AsyncDisposable {
     key: string,
     instance: Instance,
     options: RegistrationOptions,
+    by: string,
   ) {
+    this.#check = new ReportedCheck(by, options.ttlSeconds ?? 15);
     this.#client = client;
     this.#leaseIds = new LeaseIdRange(client.runtime.random);
     this.key = key;
@@ -146,8 +167,25 @@ export class Registration implements AsyncDisposable {
   ): Promise<Registration> {
     checkOptions(`register "${key}"`, options, registrationOptionNames);
     checkChoice(`register "${key}"`, "onConflict", options.onConflict, ["replace", "fail"]);
-    const registration = new Registration(client, key, instance, options);
+    const registration = new Registration(client, key, instance, options, "the instance");
     await registration.#open();
+    return registration;
+  }
+
+  /**
+   * Registers in the background, however long the store is away, for a supervisor that runs the
+   * health check itself and calls {@link Registration.report}.
+   * @internal
+   */
+  static start(
+    client: Client,
+    key: string,
+    instance: Instance,
+    options: RegistrationOptions & { readonly by: string; readonly first: HealthResult },
+  ): Registration {
+    const registration = new Registration(client, key, instance, options, options.by);
+    registration.#take(options.first);
+    registration.#loops = registration.#keep(undefined, 0);
     return registration;
   }
 
@@ -158,6 +196,11 @@ export class Registration implements AsyncDisposable {
 
   get state(): RegistrationState {
     return this.#state;
+  }
+
+  /** Whether an operator has taken the instance or its node out of service. @internal */
+  get isInMaintenance(): boolean {
+    return isUnavailable({ steering: this.#steering });
   }
 
   /** Create revision of the row. Changes with each new registration. */
@@ -192,12 +235,12 @@ export class Registration implements AsyncDisposable {
   }
 
   /**
-   * Changes address, metadata or tags.
+   * Changes address, metadata, tags or weight. A weight that an operator has set stays in force.
    *
    * @throws InvalidInstanceError; InstanceConflictError when displaced.
    */
   async update(
-    changes: Partial<Pick<InstanceInit, "address" | "metadata" | "tags">>,
+    changes: Partial<Pick<InstanceInit, "address" | "metadata" | "tags" | "weight">>,
   ): Promise<void> {
     const instance = toInstance({ ...this.#instance, ...changes });
     if (instance.service !== this.#instance.service || instance.id !== this.#instance.id)
@@ -205,7 +248,24 @@ export class Registration implements AsyncDisposable {
     this.#instance = instance;
     if (this.#state === "displaced") throw new InstanceConflictError(this.key);
     const session = this.#session;
-    if (session?.isAlive() === true && this.#isHealthy) await this.#write(session);
+    if (session?.isAlive() === true) await this.#write(session);
+  }
+
+  /**
+   * Takes the result of a health check. A write that fails is retried with the next result.
+   * @internal
+   */
+  async report(result: HealthResult, failure?: unknown): Promise<void> {
+    this.#take(result, failure);
+    const session = this.#session;
+    if (!this.#isBehind || session?.isAlive() !== true) return;
+    this.#isBehind = false;
+    try {
+      await this.#write(session);
+    } catch (error) {
+      this.#isBehind = true;
+      if (error instanceof InstanceConflictError) this.#displace(error);
+    }
   }
 
   /**
@@ -214,7 +274,18 @@ export class Registration implements AsyncDisposable {
    */
   async close(options: CallOptions = {}): Promise<void> {
     checkOptions(`deregister "${this.key}"`, options, callOptionNames);
-    await (this.#closing ??= this.#close(options));
+    await (this.#closing ??= this.#close(options, true));
+  }
+
+  /** Runs the health check now, without waiting for its interval. @internal */
+  async check(): Promise<void> {
+    const failure = await this.#checkHealth(Infinity);
+    await this.report(resultOf(failure), failure);
+  }
+
+  /** Closes the registration of a program that has crashed, so that the crash shows. @internal */
+  async abandon(options: CallOptions): Promise<void> {
+    await (this.#closing ??= this.#close(options, false));
   }
 
   /** Calls {@link Registration.close}. */
@@ -222,7 +293,7 @@ export class Registration implements AsyncDisposable {
     await this.close();
   }
 
-  async #close(options: CallOptions): Promise<void> {
+  async #close(options: CallOptions, isClean: boolean): Promise<void> {
     this.#closed.abort();
     const { timers, logger } = this.#client.runtime;
     const { deadlineMillis = Infinity, signal } = options;
@@ -230,12 +301,36 @@ export class Registration implements AsyncDisposable {
     const stopped = within(timers, Math.min(deadlineMillis, 2 ** 31 - 1), this.#loops, signal);
     if (this.#state !== "displaced") this.#enter("closed", undefined);
     this.#lost.abort();
-    // This deletes the row as well, since it is bound to the lease.
-    const revoked = this.#session?.close(options).catch((error: unknown) => {
+    const revoked = this.#leave(options, isClean).catch((error: unknown) => {
       logger?.warn("Cannot deregister just now", { key: this.key, error: messageOf(error) });
     });
     await Promise.all([stopped, revoked]);
     this.#session = undefined;
+  }
+
+  /** Revoking the lease deletes the row in any case, but leaves the witness as a crash does. */
+  async #leave(options: CallOptions, isClean: boolean): Promise<void> {
+    const { clock } = this.#client.runtime;
+    const untilMillis = clock.monotonicMillis() + (options.deadlineMillis ?? leaveMillis);
+    const limits = (): CallOptions => {
+      return { ...options, deadlineMillis: Math.max(1, untilMillis - clock.monotonicMillis()) };
+    };
+    const remove = async (): Promise<boolean> => {
+      for (;;)
+        try {
+          return await deregister(this.#client, this.key, this.#leaseIds, limits);
+        } catch (error) {
+          const isTransient = error instanceof EtcdError && error.isTransient;
+          if (!isTransient || limits().deadlineMillis === 1 || isAborted(options.signal))
+            throw error;
+          await sleep(this.#client.runtime.timers, retryBounds.firstMillis, options.signal);
+        }
+    };
+    const isSettled = !isClean || (await remove().catch(() => false));
+    await this.#session?.close(limits());
+    this.isRevoked = true;
+    // A write that was under way may have arrived since. Without its lease, none can any more.
+    if (!isSettled) await remove();
   }
 
   async #open(): Promise<void> {
@@ -253,14 +348,12 @@ export class Registration implements AsyncDisposable {
       const failure = await this.#checkHealth(
         deadlineMillis === undefined ? Infinity : deadlineMillis / 2,
       );
-      this.#isHealthy = failure === undefined;
+      this.#take(resultOf(failure), failure);
       for (;;) {
         let session: Session | undefined;
         try {
           const opened = (session = await this.#openSession(limits()));
-          const revision = await (this.#isHealthy
-            ? this.#compareAndSet(opened, limits)
-            : this.#startUnready(failure, limits));
+          const revision = await this.#compareAndSet(opened, limits);
           return inBackground(runtime, () => {
             return (this.#loops = Promise.all([this.#keep(opened, revision), this.#watchHealth()]));
           });
@@ -280,27 +373,6 @@ export class Registration implements AsyncDisposable {
     } finally {
       stopWaiting();
     }
-  }
-
-  /**
-   * Deletes a predecessor's row that would lead callers to this address. The transaction also shows
-   * whether the store permits the registration.
-   *
-   * @returns A revision from which to watch the row.
-   */
-  async #startUnready(failure: unknown, limits: () => CallOptions): Promise<number> {
-    const { signal } = this.#closed;
-    const row = await this.#client.get(this.key, { ...limits(), signal });
-    if (row !== undefined && this.#options.onConflict === "fail")
-      throw new InstanceConflictError(this.key);
-    const isHere = row?.text().includes(JSON.stringify(this.#instance.address)) === true;
-    const { revision } = await this.#client
-      .txn()
-      .if(compare.modRevision(this.key, "==", isHere ? row.modRevision : 0))
-      .then(op.delete(this.key))
-      .commit({ ...limits(), signal });
-    this.#enter("withdrawn", failure);
-    return revision;
   }
 
   /**
@@ -329,7 +401,7 @@ export class Registration implements AsyncDisposable {
   }
 
   /** Keeps the row registered until closed, and opens a new session whenever one is lost. */
-  async #keep(first: Session, firstRevision: number): Promise<void> {
+  async #keep(first: Session | undefined, firstRevision: number): Promise<void> {
     const over = AbortSignal.any([this.#closed.signal, this.#client.closed]);
     let session: Session | undefined = first;
     let revision = firstRevision;
@@ -373,7 +445,7 @@ export class Registration implements AsyncDisposable {
     this.#lost = new AbortController();
     setMaxListeners(0, this.#lost.signal);
     this.#state = "registering";
-    this.#options.onEvent?.({ state: "registering", cause: undefined });
+    this.#enter("registering", undefined);
   }
 
   /**
@@ -385,14 +457,14 @@ export class Registration implements AsyncDisposable {
     let revision = fromRevision;
     for (;;) {
       // The state of the row is unknown. Writing it also shows whether another process has it.
-      if (revision === 0) revision = await this.#restore(session);
+      if (revision === 0) revision = await this.#write(session);
       try {
         const options = { startRevision: revision + 1, resumptions: true, signal };
         for await (const batch of this.#client.watch(this.key, options).batches()) {
           if (batch.kind === "events")
             for (const event of batch.events) await this.#react(session, event);
           // The watch has had a break, in which the store may have been restored.
-          else await untilAvailable(this.#client, () => this.#restore(session), signal);
+          else await untilAvailable(this.#client, () => this.#write(session), signal);
         }
       } catch (error) {
         if (session.lost.aborted) {
@@ -409,38 +481,33 @@ export class Registration implements AsyncDisposable {
    */
   async #react(session: Session, { type, kv }: WatchEvent): Promise<void> {
     if (type === "delete") {
-      if (this.#isHealthy) await this.#write(session);
+      await this.#write(session);
     } else if (!this.#leaseIds.has(kv.lease)) {
       if (this.#writtenRevision > 0) throw new InstanceConflictError(this.key);
     } else if (kv.lease !== session.leaseId) {
       // A delayed write of ours arrived, bound to an old lease that is no longer renewed.
-      await this.#restore(session);
+      await this.#write(session);
+    } else if (kv.modRevision > this.#writtenRevision && kv.text() !== this.#value) {
+      // The row may expire before we read it, and an operator's change must not go with it.
+      this.#adoptSteering(kv);
+      await this.#write(session);
     }
   }
 
-  /**
-   * Writes or deletes the row, as our health requires. Returns a revision from which to watch it.
-   */
-  async #restore(session: Session): Promise<number> {
-    return this.#isHealthy ? this.#write(session) : this.#withdraw(undefined);
+  #adoptSteering(kv: KeyValue | undefined): void {
+    const row = parseRow(kv);
+    if (row !== undefined) this.#steering = row.steering ?? {};
   }
 
-  /** Deletes the row if it is ours. Returns the revision at which that was done. */
-  async #withdraw(cause: unknown): Promise<number> {
-    await this.#lastWrite;
-    const { revision } = await this.#client
-      .txn()
-      .if(...this.#leaseIds.guard(this.key))
-      .then(op.delete(this.key))
-      .commit({ signal: this.#closed.signal });
-    this.#enter("withdrawn", cause);
-    return revision;
+  get #value(): string {
+    return formatInstance(this.#instance, { check: this.#check.value, steering: this.#steering });
   }
 
   /**
-   * Writes the row. Only the first write takes it over from another process.
+   * Writes the row and the service's witness. Only the first write takes the row over from another
+   * process, and then keeps what operators have set.
    *
-   * @returns Revision of the row as written.
+   * @returns A revision from which to watch the row.
    */
   #write(session: Session): Promise<number> {
     const write = this.#lastWrite.then(() => this.#compareAndSet(session));
@@ -460,23 +527,40 @@ export class Registration implements AsyncDisposable {
         await this.#outlast(row, signal);
         continue;
       }
-      const value = formatInstance(this.#instance);
+      if (row !== undefined && this.#leavesInService(row)) {
+        this.#enter("withdrawn", this.#failure);
+        return revision;
+      }
+      this.#adoptSteering(row);
+      const value = this.#value;
+      const cause = this.#whyWithdrawn();
+      this.#isBehind = false;
       if (row?.lease === session.leaseId && row.text() === value) {
-        this.#written(row.createRevision, row.modRevision);
+        this.#written(row.createRevision, row.modRevision, cause);
         // The history since the row was written may be compacted.
         return revision;
       }
+      const isUnchanged = compare.modRevision(this.key, "==", row?.modRevision ?? 0);
       try {
         const set = await this.#client
           .txn()
-          .if(compare.modRevision(this.key, "==", row?.modRevision ?? 0))
-          .then(op.put(this.key, value, { lease: session.leaseId }))
+          .if(isUnchanged)
+          .then(
+            op.put(this.key, value, { lease: session.leaseId }),
+            op.put(witnessKeyOf(this.key), formatWitness(this.#instance)),
+          )
           .commit({ ...limits(), signal });
         if (set.succeeded) {
-          this.#written(row?.createRevision ?? set.revision, set.revision);
+          this.#written(row?.createRevision ?? set.revision, set.revision, cause);
           return set.revision;
         }
       } catch (error) {
+        // A failing instance must lose its traffic, even if there is no room to say why.
+        const isFull = error instanceof EtcdError && error.code === "no-space";
+        if (isFull && cause !== undefined && row && parseRow(row)?.absence === undefined) {
+          await this.#client.txn().if(isUnchanged).then(op.delete(this.key)).commit({ signal });
+          this.#enter("withdrawn", cause);
+        }
         if (!(error instanceof EtcdError) || !error.isOutcomeUnknown || signal.aborted) throw error;
         if (limits().deadlineMillis === 1) throw error;
         // A store without space fails at once, so pause between attempts.
@@ -485,10 +569,22 @@ export class Registration implements AsyncDisposable {
     }
   }
 
-  #written(createRevision: number, modRevision: number): void {
+  /** Whether a row is a predecessor's at another address, which serves until we are healthy. */
+  #leavesInService(row: KeyValue): boolean {
+    if (this.#failure === undefined || this.#leaseIds.has(row.lease)) return false;
+    return parseRow(row)?.instance.address !== this.#instance.address;
+  }
+
+  #whyWithdrawn(): unknown {
+    const { maintenance = this.#steering.nodeMaintenance } = this.#steering;
+    return maintenance ? new Error(`It is in maintenance: ${maintenance.reason}`) : this.#failure;
+  }
+
+  /** @param cause - Why the row says that the instance is unavailable, if it does. */
+  #written(createRevision: number, modRevision: number, cause: unknown): void {
     this.#token = createRevision;
     this.#writtenRevision = modRevision;
-    this.#enter("registered", undefined);
+    this.#enter(cause === undefined ? "registered" : "withdrawn", cause);
   }
 
   /**
@@ -516,26 +612,22 @@ export class Registration implements AsyncDisposable {
     throw conflict;
   }
 
-  /** Deletes and restores the row according to the health check. */
+  /** Runs the health check until the registration is closed. */
   async #watchHealth(): Promise<void> {
     if (this.#options.health === undefined) return;
     const over = AbortSignal.any([this.#closed.signal, this.#client.closed]);
     while (!over.aborted) {
-      const limitMillis = this.#writtenRevision === 0 ? startingMillis : Infinity;
+      const limitMillis = this.#hasPassed ? Infinity : startingMillis;
       await sleep(this.#client.runtime.timers, Math.min(this.#intervalMillis, limitMillis), over);
       if (isAborted(over)) return;
-      const failure = await this.#checkHealth(Infinity);
-      const isHealthy = failure === undefined;
-      if (isHealthy === this.#isHealthy) continue;
-      this.#isHealthy = isHealthy;
-      try {
-        await this.#showHealth(failure);
-      } catch (error) {
-        // Will be retried with the next check.
-        this.#isHealthy = !isHealthy;
-        if (error instanceof InstanceConflictError) this.#displace(error);
-      }
+      await this.check();
     }
+  }
+
+  #take(result: HealthResult, failure: unknown = new Error(result.output)): void {
+    this.#failure = result.status === "critical" ? failure : undefined;
+    this.#hasPassed ||= this.#failure === undefined;
+    if (this.#check.add(result, this.#client.runtime.clock.wallMillis())) this.#isBehind = true;
   }
 
   get #intervalMillis(): number {
@@ -551,13 +643,6 @@ export class Registration implements AsyncDisposable {
     );
   }
 
-  async #showHealth(failure: unknown): Promise<void> {
-    const session = this.#session;
-    if (session?.isAlive() !== true) return;
-    if (this.#isHealthy) await this.#write(session);
-    else await this.#withdraw(failure);
-  }
-
   #displace(error: InstanceConflictError): void {
     this.#enter("displaced", error);
     this.#session?.detach();
@@ -565,10 +650,19 @@ export class Registration implements AsyncDisposable {
   }
 
   #enter(state: RegistrationState, cause: unknown): void {
-    if (this.#state === state || this.#state === "displaced" || this.#state === "closed") return;
+    const why = state === "withdrawn" && this.isInMaintenance ? "maintenance" : "failure";
+    const event = cause === undefined ? state : `${state} by ${why}`;
+    if (this.#lastEvent === event || this.#state === "displaced" || this.#state === "closed")
+      return;
+    this.#lastEvent = event;
     this.#state = state;
     this.#options.onEvent?.({ state, cause });
   }
+}
+
+function resultOf(failure: unknown): HealthResult {
+  if (failure === undefined) return { status: "passing", output: "The instance is healthy" };
+  return { status: "critical", output: messageOf(failure) };
 }
 
 function isLeaseGone(error: unknown): boolean {

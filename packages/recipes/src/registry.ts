@@ -97,7 +97,7 @@ export class Registry {
   }
 
   /**
-   * Reads the instances of one service, or of all.
+   * Reads the instances of one service, or of all, except those that are unhealthy or in maintenance.
    *
    * @throws InvalidInstanceError if the name is not a valid service name.
    */
@@ -116,6 +116,7 @@ export class Registry {
     const foreign: ForeignRow[] = [];
     for (const kv of kvs) {
       const row = readRow(kv, this.root);
+      if (row === "absent") continue;
       if ("problem" in row) foreign.push(row);
       else instances.push(row);
     }
@@ -152,12 +153,15 @@ export class Registry {
   }
 }
 
-function readRow(kv: KeyValue, root: string): RegisteredInstance | ForeignRow {
+function readRow(kv: KeyValue, root: string): RegisteredInstance | ForeignRow | "absent" {
   const key = kv.keyText();
   const parsed = parseInstance(key.slice(root.length), kv.text());
   if ("problem" in parsed) return { key, problem: parsed.problem, modRevision: kv.modRevision };
+  if (parsed.absence !== undefined) return "absent";
+  const weights = parsed.steering?.weights;
   return withJsonForm({
     ...parsed.instance,
+    ...(weights && { weight: weights.passing }),
     key,
     token: kv.createRevision,
     modRevision: kv.modRevision,

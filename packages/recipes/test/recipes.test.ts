@@ -36,11 +36,13 @@ function granting(ttl: number): ScriptedChannel {
 /** The steps of a transaction if its conditions hold. */
 function succeed({ success }: TxnRequest) {
   const value = { header };
-  const response =
-    success[0]?.request?.case === "requestPut"
-      ? ({ case: "responsePut", value } as const)
-      : ({ case: "responseDeleteRange", value } as const);
-  return { header, succeeded: true, responses: [{ response }] };
+  const responses = success.map(({ request }) => ({
+    response:
+      request?.case === "requestPut"
+        ? ({ case: "responsePut", value } as const)
+        : ({ case: "responseDeleteRange", value } as const),
+  }));
+  return { header, succeeded: true, responses };
 }
 
 function start(channel: ScriptedChannel): [Client, SimScheduler] {

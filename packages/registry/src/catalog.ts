@@ -17,10 +17,11 @@ import {
   type ForeignSource,
 } from "./foreign-rows.ts";
 import { NodeRows, type OwnedCheck } from "./node-rows.ts";
-import { programInstance } from "./programs.ts";
 import { type Change, Grace } from "./grace.ts";
 import { CatalogKeys, defaultCatalogRoot, parseRow, type Row, type Writes } from "./rows.ts";
+import { hostsOf, programInstance, SelfRegistered } from "./self-registered.ts";
 import { ServiceGroup } from "./service-group.ts";
+import { noLease } from "./states.ts";
 import { Topics } from "./topics.ts";
 import type { Instance, Node, Service } from "./views.ts";
 import { CatalogError } from "./errors.ts";
@@ -137,10 +138,7 @@ export class Catalog implements Disposable {
   readonly #writes = new Map<string, Writes>();
   readonly #services = new Map<string, ServiceGroup>();
   readonly #standIns = new Map<string, Service>();
-  /**
-   * Programs that are out of service, by the key of their view. Each hides its row in the registry.
-   */
-  readonly #programs = new Map<string, Instance>();
+  readonly #selfRegistered = new SelfRegistered();
   readonly #topics = new Topics();
   readonly #listeners = new Set<CatalogListener>();
   readonly #grace: Grace;
@@ -412,7 +410,27 @@ export class Catalog implements Disposable {
     return registered.sort((one, other) => (one.name < other.name ? -1 : 1));
   }
 
-  /** The instances of a node, by id. */
+  /**
+   * All instances that stand on a node, also those that have registered themselves. It needs the
+   * parts of {@link Catalog.acquireHost}.
+   * @internal
+   */
+  instancesOn(node: string): readonly Instance[] {
+    return [...this.instancesOf(node).values(), ...this.#selfRegistered.on(node)];
+  }
+
+  /** Acquires a node, and the instances that have registered themselves on its host. @internal */
+  acquireHost(name: string): Promise<unknown> | undefined {
+    const hosts = () => this.acquire(...hostsOf(this.findNode(name)).map(catalogParts.address));
+    return this.acquire(catalogParts.node(name))?.then(hosts) ?? hosts();
+  }
+
+  /** The instances in memory that have registered themselves. @internal */
+  selfRegistered(): readonly Instance[] {
+    return this.#selfRegistered.all();
+  }
+
+  /** The instances that were registered on a node, by id. */
   instancesOf(node: string): ReadonlyMap<string, Instance> {
     this.#needNode(node);
     return this.#nodes.get(node)?.instances ?? new Map();
@@ -568,6 +586,9 @@ export class Catalog implements Disposable {
     const { clusterId } = this.client.clusterChoice.known.state;
     const shown = this.#grace.filter(update, { clusterId, lateMillis: this.#lateMillis }, changes);
     this.#group(shown, topics);
+    for (const { name, isRegistered, view } of touched)
+      for (const change of this.#selfRegistered.setNode(name, isRegistered ? view : undefined))
+        this.#applyRegistered(change, topics);
     // The grace period delays only the views of services, so the topics of nodes change now.
     if (shown !== changes) for (const { name } of touched) topics.add("checks").add(`node:${name}`);
     for (const { onRows, onNode, onInstance } of this.#listeners) {
@@ -600,19 +621,9 @@ export class Catalog implements Disposable {
       if (isReload && isDeepStrictEqual(row, previous)) continue;
       const gone = previous?.kind === "instances" ? previous.instances : [];
       const come = row?.kind === "instances" ? row.instances : [];
-      const [first] = [...gone, ...come];
-      if (first?.source === "registry") {
-        if (!this.#programs.has(first.key))
-          this.#applyRegistered([gone[0], come[0]], previous, topics);
-        continue;
-      }
-      this.#group(
-        [
-          ...gone.map((each): Change => [each, undefined]),
-          ...come.map((each): Change => [undefined, each]),
-        ],
-        topics,
-      );
+      const next = new Map(come.map((each) => [each.key, each]));
+      for (const each of new Set([...gone, ...come].map((instance) => instance.key)))
+        this.#applyRegistered(this.#selfRegistered.set(each, "registered", next.get(each)), topics);
     }
     this.#publish(topics, revision);
   }
@@ -622,30 +633,22 @@ export class Catalog implements Disposable {
       each?.kind === "program" ? programInstance(this.registryRoot, each) : undefined,
     );
     const key = (come ?? gone)?.key ?? "";
-    const inRegistry = this.registryRow(key.slice(0, key.indexOf("\0")));
-    const [registered] = inRegistry?.kind === "instances" ? inRegistry.instances : [];
-    const shown = this.#programs.get(key) ?? registered;
-    if (come === undefined) this.#programs.delete(key);
-    else this.#programs.set(key, come);
-    this.#applyRegistered([shown, come ?? registered], previous, topics);
+    this.#applyRegistered(this.#selfRegistered.set(key, "program", come), topics);
   }
 
-  /** @param row - The row of the previous instance. */
-  #applyRegistered(
-    [previous, next]: Change,
-    row: Row | ForeignRow | undefined,
-    topics: Set<Topic>,
-  ): void {
+  #applyRegistered([previous, next]: Change, topics: Set<Topic>): void {
+    if ((previous ?? next)?.source !== "registry") return this.#group([[previous, next]], topics);
     const group = this.#services.get(previous?.definition.service.toLowerCase() ?? "");
     const nowMillis = this.client.runtime.clock.monotonicMillis();
     const moment = {
       lateMillis: this.#lateMillis,
       nowMillis,
-      hasLease: row !== undefined && "lease" in row && row.lease !== 0n,
+      hasLease: previous?.checks[0]?.lease !== noLease,
       isLast: (group?.healthyCount ?? 0) <= 1,
     };
     this.#group(this.#grace.filterRegistered([previous, next], moment), topics);
-    for (const { onRegistryInstance } of this.#listeners) onRegistryInstance?.(previous, next);
+    for (const { onRegistryInstance } of this.#listeners)
+      this.#tell(() => onRegistryInstance?.(previous, next));
   }
 
   /**

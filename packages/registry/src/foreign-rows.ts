@@ -1,14 +1,15 @@
 /**
- * Registrations that other programs write to the store, as instances of the catalog. None of these
- * formats has a health state: to exist is to be healthy. The last part of a key is the instance,
- * and all between the prefix and that is the service.
+ * Registrations that other programs write to the store, as instances of the catalog. Only the format
+ * `registry` has a health state; in the others, to exist is to be healthy. The last part of a key is
+ * the instance, and all between the prefix and that is the service.
  */
 import { parseInstance, type KeyValue } from "@quorate/client";
 import * as z from "zod";
-import type { ServiceDefinition } from "./definitions.ts";
-import { programInstance } from "./programs.ts";
+import type { CheckState, ServiceDefinition } from "./definitions.ts";
 import { problemOf, programStateOf } from "./rows.ts";
-import type { Instance } from "./views.ts";
+import { type Registered, toInstance } from "./self-registered.ts";
+import { noResult } from "./states.ts";
+import type { Instance, Origin } from "./views.ts";
 
 /**
  * The formats, with their usual prefixes. `registry` is that of `Registry` in `@quorate/recipes`.
@@ -44,7 +45,14 @@ export type ForeignRow =
     }
   | { readonly kind: "invalid"; readonly problem: string };
 
-interface Found extends Partial<Pick<ServiceDefinition, "id" | "tags" | "meta" | "weights">> {
+type Described = Pick<
+  ServiceDefinition,
+  "service" | "id" | "tags" | "meta" | "weights" | "maintenance"
+>;
+
+interface Found extends Partial<Described>, Pick<Registered, "nodeMaintenance"> {
+  readonly kind?: Origin["kind"];
+  readonly state?: CheckState | undefined;
   /** The instance's addresses, each `host:port` or a URL. The first is the main one. */
   readonly endpoints: readonly string[];
 }
@@ -79,12 +87,7 @@ const skydns = z.object({
 
 const readers: Record<ForeignSource["format"], (kv: KeyValue, prefix: string) => readonly Found[]> =
   {
-    registry: (kv, prefix) => {
-      const parsed = parseInstance(kv.keyText().slice(prefix.length), kv.text());
-      if ("problem" in parsed) throw new Error(parsed.problem);
-      const { address, metadata, tags } = parsed.instance;
-      return [{ endpoints: [address], meta: metadata, tags }];
-    },
+    registry: (kv, prefix) => [readRegistryRow(kv, prefix)],
     grpc: (kv) => {
       const { Addr, Metadata } = grpc.parse(kv.json());
       return [{ endpoints: [Addr], meta: Metadata }];
@@ -116,18 +119,35 @@ export function parseForeignRow({ format, prefix }: ForeignSource, kv: KeyValue)
     const { data } = value.includes('"catalog"') ? copy.safeParse(JSON.parse(value)) : {};
     if (data !== undefined) return { kind: "copy", ...data.catalog, value, lease: kv.lease };
     const instances = readers[format](kv, prefix).map((found) =>
-      toInstance(found, kv, { format, prefix }),
+      toInstance(toRegistered(found, kv, { format, prefix })),
     );
-    const state = value.includes('"program"') ? programStateOf(kv) : undefined;
-    // A row in the registry is healthy as long as it exists.
-    if (state === undefined || state.status === "critical")
-      return { kind: "instances", instances, lease: kv.lease };
-    const toProgram = (each: Instance): Instance =>
-      programInstance(prefix, { ...each, state, lease: kv.lease });
-    return { kind: "instances", instances: instances.map(toProgram), lease: kv.lease };
+    return { kind: "instances", instances, lease: kv.lease };
   } catch (error) {
     return { kind: "invalid", problem: problemOf(error) };
   }
+}
+
+const crashed: CheckState = {
+  ...noResult,
+  output: "It has ended without deregistering, and its service has no other instance",
+};
+
+function readRegistryRow(kv: KeyValue, prefix: string): Found {
+  const text = kv.text();
+  const parsed = parseInstance(kv.keyText().slice(prefix.length), text);
+  if ("problem" in parsed) throw new Error(parsed.problem);
+  const { check, steering = {}, absence } = parsed;
+  const { service, id, address, metadata, tags, weight = 1 } = parsed.instance;
+  const { maintenance, nodeMaintenance, weights = { passing: weight, warning: 1 } } = steering;
+  const described = { service, id, endpoints: [address], meta: metadata, tags, weights };
+  const found = { ...described, ...(maintenance && { maintenance }), nodeMaintenance };
+  if (absence === "witness") return { ...found, kind: "witness", state: crashed };
+  if (absence && !maintenance && !nodeMaintenance && check?.status !== "critical")
+    throw new Error("unavailable: expected a critical check, or maintenance");
+  if (check !== undefined) return { ...found, kind: "steerable", state: check };
+  const state = text.includes('"program"') ? programStateOf(kv) : undefined;
+  // Such a program's row in the registry is healthy as long as it exists.
+  return state && state.status !== "critical" ? { ...found, kind: "program", state } : found;
 }
 
 /**
@@ -147,8 +167,12 @@ function namesOf(key: string, { format, prefix }: ForeignSource): { service: str
   return { service: path.slice(Number(isLocal)).reverse().join("."), id };
 }
 
-function toInstance({ endpoints, ...found }: Found, kv: KeyValue, source: ForeignSource): Instance {
-  const { createRevision, modRevision } = kv;
+function toRegistered(
+  { endpoints, kind = "plain", state, nodeMaintenance, ...found }: Found,
+  kv: KeyValue,
+  source: ForeignSource,
+): Registered {
+  const { createRevision, modRevision, lease } = kv;
   const { service, id } = namesOf(kv.keyText(), source);
   const parsed = endpoints.map(parseEndpoint);
   const { address = "", port = 0 } = parsed[0] ?? {};
@@ -168,23 +192,12 @@ function toInstance({ endpoints, ...found }: Found, kv: KeyValue, source: Foreig
     checks: [],
     ...found,
   };
-  const host = { address, taggedAddresses: {}, meta: {}, isExternal: true, checks: [] };
-  const node = {
-    name: address,
-    definition: host,
-    isAlive: true,
-    checks: [],
-    createRevision,
-    modRevision,
-  };
-  const key = `${kv.keyText()}\0${definition.id}`;
   return {
-    key,
+    origin: { key: kv.keyText(), kind, maintainedNode: nodeMaintenance?.node },
     definition,
-    node,
-    address,
-    checks: [],
-    status: "passing",
+    state: state ?? { ...noResult, status: "passing", output: "It is registered", by: "its key" },
+    lease,
+    nodeMaintenance,
     source: source.format,
     url: defaultPorts.has(parsed[0]?.scheme ?? "") ? endpoints[0] : undefined,
     createRevision,

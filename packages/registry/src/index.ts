@@ -31,7 +31,7 @@ export {
 } from "./definitions.ts";
 export { Deputy } from "./deputy.ts";
 export { CatalogError, isDenied } from "./errors.ts";
-export { foreignFormats, type ForeignSource } from "./foreign-rows.ts";
+export { foreignFormats, type ForeignSource, parseForeignRow } from "./foreign-rows.ts";
 export { registerResolver } from "./grpc-js/resolver.ts";
 export { followHistory } from "./history/follow-history.ts";
 export { HistoryRecorder } from "./history/history-recorder.ts";
@@ -39,6 +39,7 @@ export { defaultHistoryRoot } from "./history/history-rows.ts";
 export { type HistoryEntry, readHistory } from "./history/read-history.ts";
 export { parseTargetQuery, scrapeTarget, targetGroups } from "./http-sd.ts";
 export { LocalNode, type LocalNodeOptions } from "./local-node.ts";
+export { updateMaintenanceCopies } from "./maintenance-copies.ts";
 export { type NodeDirectory, openNodeDirectory } from "./owned/node-directory.ts";
 export {
   agentPrefixOfAliveRow,
@@ -53,18 +54,13 @@ export type { ProbeResult } from "./probes/probe-result.ts";
 export { type ActiveProbe, runProbe } from "./probes/probes.ts";
 export { runScript } from "./probes/script-probe.ts";
 export { Thresholds } from "./probes/thresholds.ts";
-export {
-  type ProgramOutcome,
-  ProgramRows,
-  type ProgramRowsOptions,
-  setProgramMaintenance,
-} from "./program-rows.ts";
-export { isProgram } from "./programs.ts";
 export { readService } from "./read-service.ts";
 export { updateRegistryCopies } from "./registry-copies.ts";
 export { CatalogKeys, defaultCatalogRoot, findProblem, unescape } from "./rows.ts";
 export { concealedOf, type ConcealedProbe, publicDetailsOf } from "./secrets/concealed-probe.ts";
+export { takesMaintenance, takesWeights } from "./self-registered.ts";
 export { hasResult, nodeItself, ownerIdOf } from "./states.ts";
+export { removeLeftOver, setOwnMaintenance, setOwnWeights } from "./steering.ts";
 export {
   agentCheckId,
   type Check,

@@ -9,6 +9,7 @@ import { Deputy } from "./deputy.ts";
 import { CatalogError, isNoSpace } from "./errors.ts";
 import { Expiries } from "./expiries.ts";
 import { LeaseRenewer } from "./lease-renewer.ts";
+import { followMaintenance } from "./maintenance-copies.ts";
 import { NodeClaim } from "./node-claim.ts";
 import { DesiredState } from "./owned/desired-state.ts";
 import type { NodeDirectory } from "./owned/node-directory.ts";
@@ -139,6 +140,7 @@ export class LocalNode {
     this.#reports = reports;
     this.#claim = claim;
     new RegistryCopies(catalog, { name, ttlSeconds, deputy }, this.#closed.signal).follow();
+    followMaintenance(catalog, deputy, this.#closed.signal);
     const owned = this.#registrations;
     const deregister = owned instanceof OwnedRegistrations ? owned.reap.bind(owned) : undefined;
     this.#reaper = new Reaper({ name, removeDeadAfterMillis, deregister }, { ...parts, deputy });

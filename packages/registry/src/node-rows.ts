@@ -1,8 +1,8 @@
 import {
   worstOf,
   type CheckDefinition,
-  type Maintenance,
   type NodeDefinition,
+  type ServiceDefinition,
 } from "./definitions.ts";
 import type { Row, Stamp } from "./rows.ts";
 import { hasResult, nodeItself, noLease, noResult, type OwnerId } from "./states.ts";
@@ -198,7 +198,7 @@ export class NodeRows {
     const { definition = unregistered, createRevision = 0, modRevision = 0 } = this.#row ?? {};
     const stamp = { createRevision, modRevision };
     const isAlive = definition.isExternal || this.#alive !== undefined;
-    const all = this.#toChecks(definition, stamp, "_node_maintenance", "Node Maintenance Mode");
+    const all = [...this.#toChecks(definition, stamp), ...maintenanceChecks(definition, stamp)];
     // A node that was copied from a Consul has this check as one of its own, until an agent starts.
     const checks = all.filter(({ id }) => definition.isExternal || id !== agentCheckId);
     if (!definition.isExternal) {
@@ -221,12 +221,7 @@ export class NodeRows {
     const row = this.#definitions.get(id);
     if (row === undefined) return undefined;
     const { key, definition, createRevision, modRevision } = row;
-    const checks = this.#toChecks(
-      definition,
-      row,
-      `_service_maintenance:${id}`,
-      "Service Maintenance Mode",
-    );
+    const checks = [...this.#toChecks(definition, row), ...maintenanceChecks(definition, row)];
     const status = worstOf([...node.checks, ...checks]);
     const address = (definition.address || node.definition.address).replace(/^\[(.*)\]$/, "$1");
     return {
@@ -243,15 +238,10 @@ export class NodeRows {
   }
 
   #toChecks(
-    owner: {
-      readonly checks: readonly CheckDefinition[];
-      readonly maintenance?: Maintenance | undefined;
-    },
+    owner: { readonly checks: readonly CheckDefinition[] },
     { createRevision, modRevision }: Stamp,
-    maintenanceId: string,
-    maintenanceName: string,
   ): Check[] {
-    const checks = owner.checks.map((definition): Check => {
+    return owner.checks.map((definition): Check => {
       const { id, name, notes } = definition;
       const {
         state = noResult,
@@ -274,11 +264,22 @@ export class NodeRows {
         modRevision: Math.max(modRevision, changed),
       };
     });
-    if (owner.maintenance === undefined) return checks;
-    const { reason: notes, sinceMillis, by } = owner.maintenance;
-    const fixed = toFixedCheck(maintenanceId, maintenanceName, { createRevision, modRevision });
-    return [...checks, { ...fixed, notes, sinceMillis, by }];
   }
+}
+
+/** The check that shows the maintenance of a node or an instance; none if it is in service. */
+export function maintenanceChecks(
+  owner: NodeDefinition | ServiceDefinition,
+  { createRevision, modRevision }: Stamp,
+): readonly Check[] {
+  if (owner.maintenance === undefined) return [];
+  const { reason: notes, sinceMillis, by } = owner.maintenance;
+  const stamp = { createRevision, modRevision };
+  const fixed =
+    "service" in owner
+      ? toFixedCheck(`_service_maintenance:${owner.id}`, "Service Maintenance Mode", stamp)
+      : toFixedCheck("_node_maintenance", "Node Maintenance Mode", stamp);
+  return [{ ...fixed, notes, sinceMillis, by }];
 }
 
 const unregistered: NodeDefinition = {

@@ -3,8 +3,8 @@ import { type Client, type KeyValue, op } from "@quorate/client";
 import type { CatalogOptions } from "./catalog.ts";
 import { foreignFormats, parseForeignRow } from "./foreign-rows.ts";
 import { NodeRows } from "./node-rows.ts";
-import { programInstance } from "./programs.ts";
 import { CatalogKeys, parseRow, unescape } from "./rows.ts";
+import { programInstance, SelfRegistered } from "./self-registered.ts";
 import { ServiceGroup } from "./service-group.ts";
 import { agentCheckId, type Instance, type Service } from "./views.ts";
 
@@ -18,7 +18,8 @@ const keysPerTransaction = 100;
 
 /**
  * What a `Catalog` has of a service, at one revision. It reads the keys of
- * all instances, since names are compared without case, and the values of this service alone.
+ * all instances, since names are compared without case, and the values of this service alone. If an
+ * instance has registered itself, it also reads all nodes, to find that of its host.
  *
  * @returns Undefined if the service has more than `maxInstances`.
  * @throws Errors of the store.
@@ -52,8 +53,16 @@ export async function readService(
     .map((kv) => parseForeignRow({ format: "registry", prefix: registryRoot }, kv))
     .flatMap((row) => (row.kind === "instances" ? row.instances : []));
   const group = new ServiceGroup(0);
-  // A program's row in the catalog replaces its row in the registry.
-  for (const each of [...others, ...own]) if (isNamed(each.definition.service)) group.set(each, 0);
+  const placed = new SelfRegistered();
+  for (const each of others) placed.set(each.key, "registered", each);
+  for (const each of own) if (each.origin !== undefined) placed.set(each.key, "program", each);
+  if (placed.all().length > 0)
+    for (const kv of (await client.getAll({ prefix: keys.node("") }, { revision })).kvs) {
+      const row = parseRow(keys, kv);
+      if (row.kind === "node") placed.setNode(row.node, { ...row, name: row.node });
+    }
+  for (const each of [...placed.all(), ...own.filter(({ origin }) => origin === undefined)])
+    if (isNamed(each.definition.service)) group.set(each, 0);
   return group.view;
 }
 

@@ -8,7 +8,7 @@
  * <root>reaped/<node>/<id>                 the node whose agent removed it, under a lease
  * <root>requests/<node>/<id>               empty: the node's agent is to adopt this change
  * <root>services/<service>/<node>/<id>     ServiceDefinition
- * <root>services/<service>//<id>           a program that is out of service: see `programs.ts`
+ * <root>services/<service>//<id>           under `quoratectl run` of 0.6.0, a program that is out of service
  * <root>states/<node>/<check id>           CheckState, under a lease unless it is critical
  * ```
  *
@@ -112,7 +112,7 @@ export interface Writes extends Stamp {
   readonly text: string;
 }
 
-/** The content of either of the two rows of a program under `quoratectl run`. */
+/** The content of either of the two rows of a program under `quoratectl run` of 0.6.0. */
 export interface Program extends Stamp {
   readonly definition: ServiceDefinition;
   readonly state: CheckState;

@@ -41,7 +41,10 @@ export class ServiceGroup {
   /** The service as readers get it. O(n log n) after a change, else constant. */
   get view(): Service {
     if (this.#view !== undefined) return this.#view;
-    const instances = [...this.#instances.values()].sort(
+    const all = [...this.#instances.values()];
+    const running = all.filter(({ origin }) => origin?.kind !== "witness");
+    // A witness shows a crash only if no instance is left.
+    const instances = (running.length > 0 ? running : all).sort(
       (a, b) => compare(a.node.name, b.node.name) || compare(a.definition.id, b.definition.id),
     );
     const kept = new Set(

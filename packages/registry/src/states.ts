@@ -40,7 +40,7 @@ export const defaultNodeTtlSeconds = 15;
 /** The lease id of a row that is attached to no lease. */
 export const noLease = 0n;
 
-/** The node in the key of a program under `quoratectl run`, which belongs to no node. */
+/** The node in the key of a program under `quoratectl run` of 0.6.0. */
 export const noNode = "";
 
 /** The holder in the `alive` row of agents without a data directory, which all share it. */

@@ -48,10 +48,26 @@ export interface Instance extends Stamp {
   readonly checks: readonly Check[];
   /** The worst of its own checks and those of its node. */
   readonly status: Status;
-  /** `catalog`, or the format in which another program has registered it; those are read-only. */
+  /** `catalog`, or the format in which it has registered itself. */
   readonly source: string;
+  /** The row of an instance that has registered itself. @internal */
+  readonly origin?: Origin;
   /** The address as another program has registered it, if that is an HTTP URL. */
   readonly url?: string | undefined;
+}
+
+/** The row of an instance that has registered itself. @internal */
+export interface Origin {
+  readonly key: string;
+  /**
+   * - `steerable`: its writer keeps what operators set in the row.
+   * - `program`: written by `quoratectl run` of 0.6.0, which has a second row for maintenance.
+   * - `plain`: its writer knows neither.
+   * - `witness`: what is left of a service whose last instance has crashed.
+   */
+  readonly kind: "steerable" | "program" | "plain" | "witness";
+  /** The node whose maintenance the row has a copy of. */
+  readonly maintainedNode?: string | undefined;
 }
 
 /** All instances of one name, which is compared without case. */

@@ -10,7 +10,7 @@ import {
   type Status,
 } from "@quorate/registry";
 import { SimulatedStore } from "../../rule-store/test/simulated-store.ts";
-import { programInstance } from "../src/programs.ts";
+import { programInstance } from "../src/self-registered.ts";
 import { checkOf, serviceOf } from "./definitions.ts";
 
 function start() {

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { Resolver } from "node:dns/promises";
 import { test } from "node:test";
 import { connect } from "@quorate/client";
+import { Registry } from "@quorate/recipes";
 import { Catalog, catalogParts } from "@quorate/registry";
 import { startAgent } from "../../../../test/support/agent-process.ts";
 import { until } from "../../../../test/support/deadline.ts";
@@ -46,6 +47,27 @@ test("an agent that holds parts of the catalog", async (t) => {
     await register("front", "127.0.1.4", "web");
     assert.match(await waiting, /127\.0\.1\.4/);
     assert.match(await text("/v1/catalog/node/FRONT"), /"Node":"front"/);
+  });
+
+  await step("serves and steers an instance that has registered itself on its host", async () => {
+    const instance = { service: "cart", id: "cart-1", address: "c:80" };
+    await using own = await new Registry(client).register(instance);
+    const shows = (path: string, pattern: RegExp) =>
+      until(120_000, path, async () => pattern.test(await text(path)) || undefined);
+    await shows("/v1/catalog/node/c", /"cart-1"/);
+    await shows("/v1/health/node/c", /"service:cart-1"/);
+    for (const path of ["/v1/agent/maintenance", "/v1/agent/service/maintenance/cart-1"])
+      for (const enable of [true, false]) {
+        const { status } = await fetch(`${agent.url}${path}?enable=${enable}`, { method: "PUT" });
+        assert.equal(status, 200);
+        await shows("/v1/health/service/cart?passing", enable ? /^\[\]$/ : /"Node":"c"/);
+        const state = enable ? "withdrawn" : "registered";
+        await until(120_000, state, () => own.state === state || undefined);
+      }
+    await own.update({ address: "127.0.1.9:80" });
+    const passing = async () => (await fetch(`${deputies[0]?.url}/v1/health/state/passing`)).text();
+    const onNoNode = /"Node":"127.0.1.9","CheckID":"service:cart-1"/;
+    await until(120_000, "its check", async () => onNoNode.test(await passing()) || undefined);
   });
 
   await step("changes another node, and one agent writes the copy", async () => {

@@ -187,7 +187,6 @@ interface InstanceProps {
 function InstanceCard({ instance, onChange }: InstanceProps): VNode {
   const { id, node, address, health, tags, meta, weights, checks, source, maintenanceOf } =
     instance;
-  const isOwn = source === "catalog";
   return (
     <Card
       title={
@@ -197,7 +196,7 @@ function InstanceCard({ instance, onChange }: InstanceProps): VNode {
       }
       aside={
         <>
-          {isOwn && <WeightsButton instance={instance} onChange={onChange} />}
+          {instance.takesWeights && <WeightsButton instance={instance} onChange={onChange} />}
           {instance.takesMaintenance ? (
             <MaintenanceButton
               node={node}
@@ -216,7 +215,7 @@ function InstanceCard({ instance, onChange }: InstanceProps): VNode {
           <code>{address}</code>
           {node !== "" && (
             <span class="quiet">
-              on {isOwn ? <a href={linkTo("nodes", { name: node })}>{node}</a> : node}
+              on {instance.hasNode ? <a href={linkTo("nodes", { name: node })}>{node}</a> : node}
             </span>
           )}
           <span class="quiet">
@@ -246,7 +245,8 @@ function WeightsButton({ instance: { node, id, weights }, onChange }: InstancePr
     >
       <p>
         Clients that follow weights send each instance traffic in proportion to them. They last
-        until the instance registers again, as when its program or its service file is reloaded.
+        until the instance registers again, as when its program restarts or its service file is
+        reloaded.
       </p>
       <div class="fields">
         <label>

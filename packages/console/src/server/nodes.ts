@@ -40,7 +40,7 @@ function listNodes(catalog: Catalog, query: Query): CatalogPage<NodeSummary> {
 
 function showNode(catalog: Catalog, query: Query): NodePage {
   const node = catalog.node(query("name"));
-  const page = pageOf(worstFirstOf([...catalog.instancesOf(query("name")).values()]), query);
+  const page = pageOf(worstFirstOf(catalog.instancesOn(query("name"))), query);
   const items = page.items.map((instance) => ({
     service: instance.definition.service,
     id: instance.definition.id,
@@ -57,7 +57,7 @@ function showNode(catalog: Catalog, query: Query): NodePage {
 }
 
 function summaryOf(catalog: Catalog, node: Node): NodeSummary {
-  const instances = worstFirstOf([...catalog.instancesOf(node.name).values()]);
+  const instances = worstFirstOf(catalog.instancesOn(node.name));
   return {
     name: node.name,
     address: node.definition.address,
@@ -72,7 +72,7 @@ function summaryOf(catalog: Catalog, node: Node): NodeSummary {
  * The rank of a node's worst instance, so that a healthy node with a failing service comes early.
  */
 function rankOfInstances(catalog: Catalog, { name }: Node): number {
-  const [worst] = worstFirstOf([...catalog.instancesOf(name).values()]);
+  const [worst] = worstFirstOf(catalog.instancesOn(name));
   return rankOf(worst === undefined ? "passing" : healthOf(worst));
 }
 

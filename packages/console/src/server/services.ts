@@ -1,16 +1,17 @@
 /** The API of the page "Services". Lists are sorted with the worst health first. */
 import { HttpError, type Route } from "@quorate/http";
-import { changeMaintenance, changeNode } from "@quorate/operations";
+import { changeMaintenance, changeWeights, instancesWith } from "@quorate/operations";
 import { within } from "@quorate/platform";
 import {
   type Catalog,
   defaultHistoryRoot,
   hostPortOf,
   type Instance,
-  isProgram,
   readHistory,
   readService,
   type Service,
+  takesMaintenance,
+  takesWeights,
 } from "@quorate/registry";
 import { z } from "zod";
 import type {
@@ -89,11 +90,9 @@ export function serviceRoutes({ get, post }: Endpoints, catalogs: Catalogs): rea
     }),
     post("/weights", weighting, async (visitor, { node, id, passing, warning }) => {
       const catalog = await catalogs.of(visitor);
-      if (!catalog.instancesOf(node).has(id))
+      if (instancesWith(catalog, id, node).length === 0)
         throw new HttpError(404, `The catalog has no instance "${id}" on node "${node}"`);
-      await changeNode(catalog, node, (writer) =>
-        writer.setWeights(node, id, { passing, warning }),
-      );
+      await changeWeights(catalog, node, id, { passing, warning });
     }),
   ];
 }
@@ -138,7 +137,9 @@ function instances(
     return {
       ...view,
       maintenanceOf,
-      takesMaintenance: source === "catalog" || isProgram(instance),
+      takesMaintenance: takesMaintenance(instance),
+      takesWeights: takesWeights(instance),
+      hasNode: source === "catalog" || node.name !== instance.address,
     };
   });
   return { ...page, items, counts: countsOf(all) };
@@ -154,7 +155,10 @@ async function historyOf(
   const found = new Set(
     service.instances
       .filter(filterOf(query))
-      .map(({ node, definition }) => `${node.name}/${definition.id}`),
+      .flatMap(({ node, address, definition: { id } }) => [
+        `${node.name}/${id}`,
+        `${address}/${id}`,
+      ]),
   );
   const history = await readHistory(client, name, {
     instances: service.instances,

@@ -17,6 +17,7 @@ import {
   type Node,
   nodeItself,
   ownerIdOf,
+  setOwnMaintenance,
   type Status,
   worstOf,
 } from "@quorate/registry";
@@ -81,8 +82,13 @@ export function agentWriteRoutes(context: Context): readonly Route[] {
       sinceMillis: catalog.client.runtime.clock.wallMillis(),
       by: authorOf(context, call.caller),
     };
+    const wanted = isSet(call.query, "enable") ? maintenance : undefined;
+    const guests = id === nodeItself ? [] : await selfRegisteredWith(context, id);
+    for (const each of guests) requireWrite(call.caller, local.name, each);
+    for (const each of guests) await setOwnMaintenance(catalog, each, wanted);
+    if (guests.length > 0) return;
     await permit(context, call, id);
-    await local.setMaintenance(id, isSet(call.query, "enable") ? maintenance : undefined);
+    await local.setMaintenance(id, wanted);
   };
   const heartbeats = Object.entries({
     pass: "passing",
@@ -294,6 +300,19 @@ function beat(
   if (found.check.definition?.probe.kind !== "ttl")
     throw new HttpError(400, `CheckID "${call.rest}" does not have associated TTL`);
   return local.report(found.check.id, { status, output, by: authorOf(context, call.caller) });
+}
+
+/** The instances with an id that have registered themselves on this host, unless the agent has it. */
+async function selfRegisteredWith(
+  { catalog, local }: Context,
+  id: string,
+): Promise<readonly Instance[]> {
+  if (local.own.instance(id) !== undefined) return [];
+  await catalog.acquireHost(local.name);
+  await local.own.sync();
+  const isWanted = ({ origin, definition }: Instance) =>
+    origin !== undefined && definition.id === id;
+  return catalog.instancesOn(local.name).filter(isWanted);
 }
 
 /** Requires the permission to change an instance, or the node if the id is empty. */

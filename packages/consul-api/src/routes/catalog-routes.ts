@@ -28,10 +28,10 @@ export function catalogRoutes(context: Context): readonly Route[] {
     ...(caller.can("read", "node", node.name)
       ? node.checks.map((check) => shapes.check(check, node))
       : []),
-    ...[...catalog.instancesOf(node.name).values()].flatMap((each) =>
-      finds(caller, each) ? shapes.checks(each) : [],
-    ),
+    ...catalog.instancesOn(node.name).flatMap((each) => checksOfInstance(caller, each)),
   ];
+  const checksOfInstance = (caller: Caller, instance: Instance): readonly Shape[] =>
+    finds(caller, instance) ? shapes.checks(instance) : [];
   const [exampleCheck] = shapes.checks(example);
   return [
     get("/health/service/*", (call) =>
@@ -46,6 +46,11 @@ export function catalogRoutes(context: Context): readonly Route[] {
         const checks = nearFirst(context, call, catalog.nodes())
           .filter((node) => hasNodeMeta(call, node))
           .flatMap((node) => checksOf(caller, node));
+        // No node lists these: their host has none, or they have crashed.
+        for (const { instances } of catalog.services())
+          for (const each of instances)
+            if (isOnNoNode(context, each) && hasNodeMeta(call, each.node))
+              checks.push(...checksOfInstance(caller, each));
         return filtered(
           call,
           checks.filter((check) => nameOf(call) === "any" || check["Status"] === call.rest),
@@ -54,7 +59,7 @@ export function catalogRoutes(context: Context): readonly Route[] {
       }),
     ),
     get("/health/node/*", (call) =>
-      readCatalog(context, call, `node:${nameOf(call)}`, (caller) => {
+      readHost(context, call, (caller) => {
         const node = catalog.findNode(call.rest);
         return filtered(call, node ? checksOf(caller, node) : [], exampleCheck);
       }),
@@ -136,15 +141,30 @@ function readNode(
   arrange: (services: readonly Shape[]) => unknown,
 ): Promise<void> | void {
   const { catalog, shapes } = context;
-  return readCatalog(context, call, `node:${nameOf(call)}`, (caller) => {
+  return readHost(context, call, (caller) => {
     const node = catalog.findNode(call.rest);
     if (node === undefined || !caller.can("read", "node", node.name)) return "null";
-    const services = select(call, caller, [...catalog.instancesOf(node.name).values()]).map(
-      (each) => shapes.service(each),
+    const services = select(call, caller, catalog.instancesOn(node.name)).map((each) =>
+      shapes.service(each),
     );
     const filter = compileFilter(call.query.get("filter") ?? "", shapes.service(example));
     return JSON.stringify({ Node: shapes.node(node), Services: arrange(services.filter(filter)) });
   });
+}
+
+function readHost(
+  context: Context,
+  call: ApiCall,
+  evaluate: (caller: Caller) => string,
+): Promise<void> | void {
+  const read = (): Promise<void> | void =>
+    readCatalog(context, call, `node:${call.rest}`, evaluate);
+  const loading = context.catalog.acquireHost(nameOf(call));
+  return loading === undefined ? read() : loading.then(read);
+}
+
+function isOnNoNode({ catalog }: Context, { origin, node }: Instance): boolean {
+  return origin !== undefined && (origin.kind === "witness" || !catalog.node(node.name));
 }
 
 function select(

@@ -6,25 +6,26 @@
  * bind its port still passes the check, because the first copy responds. When it exits, it must not
  * remove the first copy's registration.
  */
-import { type Client, EtcdError, type Lease, Mirror } from "@quorate/client";
+import { type Client, type Instance, Mirror } from "@quorate/client";
 import { failureReason, oneLine } from "@quorate/operations";
-import { Deadline, onAbort, redactUrls, sleep, within } from "@quorate/platform";
+import { Deadline, redactUrls, sleep } from "@quorate/platform";
+import { Registration as Writer, type RegistrationEvent } from "@quorate/recipes";
 import {
   type ActiveProbe,
   AllowedTargets,
-  type CheckState,
   HistoryRecorder,
-  type Instance,
-  type ProgramOutcome,
-  ProgramRows,
-  type ProgramRowsOptions,
+  type Instance as View,
+  parseForeignRow,
   runProbe,
   type Status,
   Thresholds,
 } from "@quorate/registry";
 
 /** Options of a {@link Registration}. */
-export interface RegistrationOptions extends Omit<ProgramRowsOptions, "onView"> {
+export interface RegistrationOptions {
+  readonly instance: Instance;
+  /** The prefix of `registry/` and `history/`. */
+  readonly prefix: string;
   /** The health check. Without one, the program is healthy until {@link Registration.end}. */
   readonly probe: ActiveProbe | undefined;
   readonly intervalMillis: number;
@@ -38,35 +39,24 @@ export interface RegistrationOptions extends Omit<ProgramRowsOptions, "onView"> 
 
 /** Probe interval while the program starts, until a probe first succeeds. */
 const startupMillis = 250;
-const retryMillis = 500;
-const maxOutputLength = 4_096;
-const outputDelayMaxMillis = 60_000;
 
 /** The registration of one program in the store, from its start to its end. */
 export class Registration {
   readonly #client: Client;
   readonly #options: RegistrationOptions;
-  readonly #rows: ProgramRows;
   readonly #history: HistoryRecorder;
   readonly #ended = new AbortController();
-  /** The state of the health check; undefined before the first result. */
-  #state: CheckState | undefined;
-  /** When `#state.output` was last updated. */
-  #outputMillis = 0;
-  /** Aborted to wake the update loop when the check's state or a stored row changes. */
-  #changed = new AbortController();
-  /** The instance as it was last read from the store. */
-  #view: Instance | undefined;
-  /** Whether the last update left a row in the store. */
-  #hasRow = false;
-  #keeping: Promise<void> | undefined;
+  /** The writer of the program's row; undefined before the first result of the check. */
+  #writer: Writer | undefined;
+  /** The program as it was last read from the store. */
+  #view: View | undefined;
+  #leaving: Promise<void> | undefined;
   #lastNote = "";
 
   constructor(client: Client, options: RegistrationOptions) {
     this.#client = client;
     this.#options = options;
     this.#history = new HistoryRecorder(client, `${options.prefix}history/`);
-    this.#rows = new ProgramRows(client, { ...options, onView: (view) => this.#record(view) });
   }
 
   /** Starts checking and registering. Call it once, when the program has started. */
@@ -78,22 +68,18 @@ export class Registration {
 
   /**
    * Deregisters the program for good. Waits for about the TTL at most, after which the lease
-   * expires anyway. Idempotent.
+   * expires anyway. Only the first call counts.
+   *
+   * @param how - `hasCrashed` leaves the service listed as critical, if this was its last instance.
    */
-  async end(): Promise<void> {
+  async end(how: { readonly hasCrashed?: boolean } = {}): Promise<void> {
     this.#ended.abort();
-    if (this.#keeping !== undefined)
-      await within(this.#client.runtime.timers, this.#leaveMillis, this.#keeping);
+    await (this.#leaving ??= this.#leave(how.hasCrashed === true));
   }
 
   /** Writes the pending entries of the health history. Call it after {@link Registration.end}. */
   async close(): Promise<void> {
     await this.#history.close();
-  }
-
-  /** Time limit for deregistering: the TTL, plus the round trips that revoking the lease takes. */
-  get #leaveMillis(): number {
-    return this.#options.ttlSeconds * 1_000 + 3 * this.#client.responseMillis;
   }
 
   async #check(probe: ActiveProbe): Promise<void> {
@@ -103,121 +89,86 @@ export class Registration {
     // Every target is allowed: the user has chosen it, and could call it directly anyway.
     const targets = new AllowedTargets(["0.0.0.0/0", "::/0"]);
     const thresholds = new Thresholds({ passing: 1, warning: failures, critical: failures });
+    let status: Status | undefined;
     let waitMillis = Math.min(startupMillis, intervalMillis);
     while (await sleep(timers, waitMillis, signal)) {
       using deadline = new Deadline(timers, timeoutMillis);
       const result = await runProbe(probe, targets, AbortSignal.any([deadline.signal, signal]));
       if (signal.aborted) return;
-      const before = this.#state?.status;
-      const status = thresholds.add(result.status, before);
+      const before = status;
+      status = thresholds.add(result.status, before);
       if (status !== "critical") waitMillis = intervalMillis;
       else if (before !== "critical")
         this.#note(
           `is not healthy${before === undefined ? " yet" : ""}: ${oneLine(result.output).slice(0, 300)}`,
         );
-      this.#report(status, redactUrls(result.output).slice(0, maxOutputLength));
+      this.#report(status, result.output);
     }
   }
 
   #report(status: Status, output: string): void {
-    const nowMillis = this.#client.runtime.clock.wallMillis();
-    const state = this.#state;
-    if (state?.status === status) {
-      // The output of a failing check is updated, because a starting program first refuses
-      // connections and only later reports the real problem. The delay doubles with each update, up
-      // to a limit, since the output may differ on every probe.
-      const delayMillis = Math.min(this.#outputMillis - state.sinceMillis, outputDelayMaxMillis);
-      const isDue = nowMillis - this.#outputMillis > delayMillis;
-      if (status === "passing" || output === state.output || !isDue) return;
-      this.#state = { ...state, output };
-    } else {
-      const { ttlSeconds } = this.#options;
-      this.#state = { status, output, sinceMillis: nowMillis, by: "quoratectl run", ttlSeconds };
-    }
-    this.#outputMillis = nowMillis;
-    this.#changed.abort();
-    this.#keeping ??= this.#keep();
+    if (this.#writer !== undefined) return void this.#writer.report({ status, output });
+    const { instance, prefix, ttlSeconds } = this.#options;
+    const key = `${prefix}registry/${instance.service}/${instance.id}`;
+    this.#writer = Writer.start(this.#client, key, instance, {
+      by: "quoratectl run",
+      first: { status, output },
+      ttlSeconds,
+      onConflict: "fail",
+      onEvent: (event) => this.#noteEvent(event),
+    });
+    this.#followHistory(this.#writer);
   }
 
-  /**
-   * Keeps the registration under a lease, and gets a new lease whenever one is lost, until the
-   * program ends.
-   */
-  async #keep(): Promise<void> {
-    const { signal } = this.#ended;
-    let lease: Lease | undefined;
-    do {
-      try {
-        if (lease?.isAlive() !== true) {
-          // The old lease is released, not revoked, so that its rows stay until the new lease takes
-          // them over.
-          lease?.release();
-          lease = await this.#client.lease.hold(this.#options.ttlSeconds, { signal });
-        }
-        await this.#serve(lease);
-      } catch (error) {
-        if (signal.aborted) break;
-        if (error instanceof EtcdError && error.code === "lease-not-found") {
-          lease?.release();
-          lease = undefined;
-        }
-        const why = failureReason(error);
-        this.#note(`is not registered; trying again: ${why}`);
-      }
-    } while (await sleep(this.#client.runtime.timers, retryMillis, signal));
-    await this.#leave(lease);
+  /** Records the changes of the program's row, since no agent may be there to do it. */
+  #followHistory(writer: Writer): void {
+    const source = { format: "registry", prefix: `${this.#options.prefix}registry/` } as const;
+    const mirror = new Mirror(this.#client, writer.key, {
+      parse: (kv) => parseForeignRow(source, kv),
+      verifyMillis: Infinity,
+      signal: this.#ended.signal,
+    });
+    mirror.start({
+      onUpdate: ({ changes }) => {
+        for (const { row } of changes)
+          if (row?.kind === "instances" && row.lease === writer.leaseId)
+            this.#record(row.instances[0]);
+      },
+    });
   }
 
-  /** Updates the rows after each change, until the lease is lost or the program ends. */
-  async #serve(lease: Lease): Promise<void> {
-    const failed = new AbortController();
-    const signal = AbortSignal.any([this.#ended.signal, lease.lost, failed.signal]);
-    const { registryKey, catalogKey } = this.#rows;
-    const isInCatalog = await this.#rows.checkPermission({ signal });
-    try {
-      for (const key of isInCatalog ? [registryKey, catalogKey] : [registryKey])
-        new Mirror(this.#client, key, { parse: () => true, verifyMillis: Infinity, signal }).start({
-          onUpdate: () => this.#changed.abort(),
-        });
-      while (!signal.aborted && this.#state !== undefined) {
-        this.#changed = new AbortController();
-        const woken = AbortSignal.any([signal, this.#changed.signal]);
-        this.#noteOutcome(await this.#rows.update(this.#state, lease.id, { signal }));
-        if (!woken.aborted) await new Promise<void>((resolve) => onAbort(woken, resolve));
-      }
-    } finally {
-      failed.abort();
-    }
-  }
-
-  async #leave(lease: Lease | undefined): Promise<void> {
-    const isGone = await lease?.revoke({ deadlineMillis: this.#leaveMillis }).then(
-      () => true,
-      () => false,
-    );
+  async #leave(hasCrashed: boolean): Promise<void> {
+    const writer = this.#writer;
+    if (writer === undefined) return;
+    const hasRow = writer.state === "registered" || writer.state === "withdrawn";
+    // Revoking the lease takes a few round trips.
+    const deadlineMillis = this.#options.ttlSeconds * 1_000 + 3 * this.#client.responseMillis;
+    await (hasCrashed ? writer.abandon({ deadlineMillis }) : writer.close({ deadlineMillis }));
     this.#record(undefined);
-    if (this.#hasRow)
-      this.#note(
-        isGone ? "is deregistered." : "cannot be deregistered now; it goes when its lease ends.",
-      );
+    if (!hasRow) return;
+    this.#note(
+      writer.isRevoked
+        ? "is deregistered."
+        : "cannot be deregistered now; it goes when its lease ends.",
+    );
   }
 
-  #record(view: Instance | undefined): void {
+  #record(view: View | undefined): void {
     this.#history.recordInstance(this.#view, view);
     this.#view = view;
   }
 
-  #noteOutcome(outcome: ProgramOutcome): void {
-    const sentences: Record<ProgramOutcome, string> = {
-      registered: `is registered at ${this.#options.instance.address}.`,
-      critical: "is listed as critical, and gets no traffic.",
-      maintenance: "is in maintenance, and gets no traffic.",
-      absent: `is deregistered. To stay listed as critical, it needs the permission for "${this.#rows.catalogKey}".`,
-      taken:
-        "is not registered; trying again: its id is in use; if that lasts longer than --ttl, give another --id",
-    };
-    if (outcome !== "absent" || this.#hasRow) this.#note(sentences[outcome]);
-    this.#hasRow = outcome !== "absent" && outcome !== "taken";
+  #noteEvent({ state, cause }: RegistrationEvent): void {
+    const retrying = "is not registered; trying again:";
+    if (state === "registered") this.#note(`is registered at ${this.#options.instance.address}.`);
+    else if (state === "withdrawn") {
+      const why = this.#writer?.isInMaintenance === true ? "in maintenance" : "listed as critical";
+      this.#note(`is ${why}, and gets no traffic.`);
+    } else if (state === "displaced")
+      this.#note(
+        `${retrying} its id is in use; if that lasts longer than --ttl, give another --id`,
+      );
+    else if (cause !== undefined) this.#note(`${retrying} ${failureReason(cause)}`);
   }
 
   #note(words: string): void {

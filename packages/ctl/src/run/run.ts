@@ -12,7 +12,7 @@ import { firstAddress } from "@quorate/registry";
 import { runChild } from "../program/child.ts";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
-import { definitionOf, describeInstance } from "../services/described-instance.ts";
+import { describeInstance } from "../services/described-instance.ts";
 import type { InstanceFlags } from "../services/flags.ts";
 import { Registration } from "./registration.ts";
 
@@ -40,14 +40,14 @@ export async function run(
     ]);
   const described = describeInstance(service, flags, firstAddress());
   const { id, hostPort, meta, probe } = described;
-  const instance: Instance = { service, id, address: hostPort, metadata: meta, tags: flags.tag };
+  const { tag: tags, weight } = flags;
+  const instance: Instance = { service, id, address: hostPort, metadata: meta, tags, weight };
   const problems = instanceProblems(instance);
   if (problems.length > 0) throw new CommandLineError(problems);
   const client = await context.client();
   await checkPermission(client, `${flags.prefix}registry/${service}/${id}`);
   const registration = new Registration(client, {
     instance,
-    definition: definitionOf(service, described, flags),
     prefix: flags.prefix,
     probe,
     intervalMillis: flags.interval,
@@ -113,10 +113,12 @@ async function supervise(
     const unaborted = { ...context, signal: new AbortController().signal };
     const signalName = (): NodeJS.Signals => received ?? "SIGTERM";
     const stopping = { signal: stop.signal, graceMillis: flags.grace, signalName };
-    return await runChild(unaborted, command, {}, stopping, (own) => {
+    const code = await runChild(unaborted, command, {}, stopping, (own) => {
       send = own;
       registration.begin();
     });
+    await registration.end({ hasCrashed: code !== 0 });
+    return code;
   } finally {
     ended.abort();
     await registration.end();

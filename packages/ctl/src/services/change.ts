@@ -1,18 +1,18 @@
 import { compare } from "@quorate/client";
-import { changeMaintenance, changeNode, instancesWith } from "@quorate/operations";
+import { changeMaintenance, changeNode, changeWeights, instancesWith } from "@quorate/operations";
 import { CommandLineError } from "@quorate/program";
 import {
   type Catalog,
   type CatalogWriter,
   type CheckDefinition,
   type Instance,
-  isProgram,
   type Maintenance,
+  removeLeftOver,
 } from "@quorate/registry";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
 import { definitionOf, type DescribedInstance, describeInstance } from "./described-instance.ts";
-import type { InstanceFlags } from "./flags.ts";
+import { type InstanceFlags, parseUint16 } from "./flags.ts";
 import { catalogOf } from "./open.ts";
 
 /** Flags of commands that change an instance or a node. */
@@ -20,8 +20,6 @@ export interface TargetFlags {
   readonly node: string | undefined;
   readonly prefix: string;
 }
-
-const selfRegistered = "its own process keeps it registered; stop that, or let its check fail";
 
 /** Adds an instance, or replaces its fields. Its other checks and its maintenance stay. */
 export async function register(
@@ -89,13 +87,15 @@ export async function deregister(
 ): Promise<void> {
   if (id === undefined) return await deregisterNode(context, flags);
   using catalog = await catalogOf(context, flags.prefix);
-  const { node, definition, source } = findInstance(catalog, id, flags.node);
-  if (source !== "catalog")
-    throw new Failure("error", `Cannot deregister instance "${id}": ${selfRegistered}`);
-  const isCopied = await changeNode(catalog, node.name, async (writer) => {
-    await writer.deregister(node.name, id);
-    await removeIfEmpty(catalog, writer, node.name);
-  });
+  const instance = findInstance(catalog, id, flags.node);
+  const { node, definition } = instance;
+  if (instance.origin !== undefined) await removeLeftOver(catalog, instance);
+  const isCopied =
+    instance.origin !== undefined ||
+    (await changeNode(catalog, node.name, async (writer) => {
+      await writer.deregister(node.name, id);
+      await removeIfEmpty(catalog, writer, node.name);
+    }));
   if (!isCopied) noteMissingCopies(context, flags);
   const result = { service: definition.service, id, node: node.name };
   await context.output.print(result, () => `Deregistered ${describe(node.name, id)}.\n`);
@@ -146,6 +146,24 @@ async function deregisterNode(
   await context.output.print(
     { node: name, instances },
     () => `Removed ${describe(name, undefined)}. Instances removed with it: ${instances}.\n`,
+  );
+}
+
+/** Sets the weight that an instance has while it passes its checks. */
+export async function setWeight(
+  context: Context,
+  flags: TargetFlags,
+  [id = "", typed = ""]: readonly string[],
+): Promise<void> {
+  const weight = parseUint16(typed);
+  if (weight === undefined)
+    throw new CommandLineError([`WEIGHT is "${typed}": expected a weight from 1 to 65535`]);
+  using catalog = await catalogOf(context, flags.prefix);
+  const { node, definition } = findInstance(catalog, id, flags.node);
+  await changeWeights(catalog, node.name, id, { ...definition.weights, passing: weight });
+  await context.output.print(
+    { id, node: node.name, weight },
+    () => `The weight of ${describe(node.name, id)} is ${weight}.\n`,
   );
 }
 
@@ -200,7 +218,7 @@ async function setMaintenance(
 
 function findInstance(catalog: Catalog, id: string, node: string | undefined): Instance {
   const found = instancesWith(catalog, id, node);
-  const [instance] = found;
+  const instance = found.find(({ origin }) => origin === undefined) ?? found[0];
   if (instance === undefined) {
     const what = node === undefined ? `instance "${id}"` : describe(node, id);
     throw new Failure(
@@ -208,15 +226,14 @@ function findInstance(catalog: Catalog, id: string, node: string | undefined): I
       `Cannot find ${what}: "quoratectl services show SERVICE" lists the ids`,
     );
   }
-  if (found.length > 1) {
+  // Instances that register themselves may share an id on one node, under several services.
+  if (found.some((each) => each.node.name !== instance.node.name)) {
     const nodes = found.slice(0, 10).map((each) => JSON.stringify(each.node.name));
     throw new Failure(
       "error",
       `Cannot choose instance "${id}": ${found.length} have this id; give --node, such as ${nodes.join(", ")}`,
     );
   }
-  if (instance.source !== "catalog" && !isProgram(instance))
-    throw new Failure("error", `Cannot change instance "${id}": ${selfRegistered}`);
   return instance;
 }
 

@@ -88,10 +88,21 @@ export const servicesCommands: Group<Context> = {
       details: "An external node goes with its last instance, unless it has checks or metadata.",
       examples: [
         ["services deregister db:10.0.0.5:5432", "by the id that show lists"],
+        ["services deregister web-1", "what is left of a service that has crashed"],
         ["services deregister --node host-1", "a node whose agent has stopped, with its instances"],
       ],
       flags: { node, prefix },
       load: async () => (await import("./change.ts")).deregister,
+    }),
+    command({
+      name: "weight",
+      summary: "set an instance's share of the traffic",
+      operands: "ID WEIGHT",
+      details:
+        "WEIGHT is from 1 to 65535. It lasts until the instance is registered anew, as when its program restarts.",
+      examples: [["services weight web-1 3", "three times the traffic of an instance of weight 1"]],
+      flags: { node, prefix },
+      load: async () => (await import("./change.ts")).setWeight,
     }),
     {
       name: "maintenance",

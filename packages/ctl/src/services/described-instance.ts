@@ -46,9 +46,9 @@ export function describeInstance(
 export function definitionOf(
   service: string,
   { id, host: address, port, meta }: DescribedInstance,
-  { tag: tags }: InstanceFlags,
+  { tag: tags, weight = 1 }: InstanceFlags,
 ): ServiceDefinition {
-  const defaults = { weights: { passing: 1, warning: 1 }, taggedAddresses: {}, checks: [] };
+  const defaults = { weights: { passing: weight, warning: 1 }, taggedAddresses: {}, checks: [] };
   return { service, id, address, port, tags, meta, ...defaults, enableTagOverride: false };
 }
 

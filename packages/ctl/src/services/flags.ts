@@ -19,6 +19,7 @@ export interface InstanceFlags {
   readonly port: number | undefined;
   readonly tag: readonly string[];
   readonly meta: readonly string[];
+  readonly weight: number | undefined;
   readonly http: string | undefined;
   readonly tcp: boolean;
   readonly grpc: boolean;
@@ -27,7 +28,8 @@ export interface InstanceFlags {
   readonly failures: number;
 }
 
-const parsePort = (typed: string): number | undefined =>
+/** Parses a port or a weight, which have the same range. */
+export const parseUint16 = (typed: string): number | undefined =>
   /^[1-9]\d*$/.test(typed) && Number(typed) < 65_536 ? Number(typed) : undefined;
 
 /** The flags that describe an instance and its health check. */
@@ -37,12 +39,16 @@ export const instanceFlags: Settings<InstanceFlags> = {
     placeholder: "HOST[:PORT]",
     help: "address at which clients reach the instance (default: the address of its host)",
   }),
-  port: parsed(parsePort, "a port from 1 to 65535", {
+  port: parsed(parseUint16, "a port from 1 to 65535", {
     placeholder: "PORT",
     help: "port of the instance, if --address has none",
   }),
   tag: list({ help: "tags, separated by commas" }),
   meta: texts({ placeholder: "NAME=VALUE", help: "metadata; may be repeated" }),
+  weight: parsed(parseUint16, "a weight from 1 to 65535", {
+    placeholder: "N",
+    help: "share of the traffic, in proportion to the other instances (default 1)",
+  }),
   http: text({ placeholder: "PATH|URL", help: "healthy while a GET gets 2xx or 429" }),
   tcp: toggle({ help: "healthy while its port accepts connections" }),
   grpc: toggle({ help: "healthy while gRPC's health service at its port reports SERVING" }),

@@ -18,6 +18,8 @@ export interface InstanceRow {
    * unknown.
    */
   readonly sinceMillis: number | null;
+  /** The share of the traffic while it passes. */
+  readonly weight: number;
   readonly tags: readonly string[];
   readonly meta: Readonly<Record<string, string>>;
   /**
@@ -51,6 +53,7 @@ export function toRow(instance: Instance): InstanceRow {
     status: isInMaintenance(instance) ? "maintenance" : instance.status,
     problems: failing.map(describeCheck),
     sinceMillis: times.length === 0 ? null : Math.min(...times),
+    weight: definition.weights.passing,
     tags: definition.tags,
     meta: definition.meta,
     source,

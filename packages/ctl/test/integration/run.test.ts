@@ -12,7 +12,6 @@ import {
   type MemberInProcess,
   startMemberInProcess,
 } from "../../../../test/support/member-in-process.ts";
-import { checkOf, serviceOf } from "../../../registry/test/definitions.ts";
 import { Registration } from "../../src/run/registration.ts";
 import { quoratectl } from "../host.ts";
 
@@ -51,15 +50,16 @@ test("a program is registered while its check passes, and out of service before 
      echo starts >&2; while :; do sleep 0.05; done`,
   );
   await program.errorOutput(/starts\n/);
-  await program.errorOutput(/is not healthy yet: HTTP GET .* 503 .*busy\n/);
-  assert.equal(await client.get(key), undefined);
+  await program.errorOutput(/is not healthy yet: HTTP GET .* 503 .*busy\n.*is listed as critical/);
+  const fields = async () => Object.keys(Object((await client.get(key))?.json()));
+  assert.deepEqual(await fields(), ["unavailable"]);
   status = 200;
   await program.errorOutput(/is registered/);
   const row = (await client.get(key))?.text() ?? "";
   assert.ok(row.startsWith(`{"address":"127.0.0.1:${port}","metadata":{},"tags":["blue"]`), row);
   status = 500;
   await program.errorOutput(/is not healthy: .*\n.*is listed as critical/);
-  assert.equal(await client.get(key), undefined);
+  assert.deepEqual(await fields(), ["unavailable"]);
   status = 200;
   await program.errorOutput(/is not healthy: .*\n.*is listed as critical.*\n.*is registered/);
   program.signal("SIGHUP");
@@ -89,7 +89,6 @@ test("a new output is stored within a minute, however long the check has failed"
   await using own = connect({ endpoints: cluster.endpoints, runtime: { clock } });
   const registration = new Registration(own, {
     instance: { service: "web", id: "a", address: "a:80", metadata: {}, tags: [] },
-    definition: serviceOf("a", { checks: [checkOf("a", { probe })] }),
     ...{ prefix: "/late/", probe, intervalMillis: 10, timeoutMillis: 60_000, failures: 1 },
     ...{ ttlSeconds: 60, note: () => undefined },
   });
@@ -98,7 +97,7 @@ test("a new output is stored within a minute, however long the check has failed"
     [Symbol.asyncDispose]: () => registration.end().then(() => registration.close()),
   };
   await until(30_000, "the last output", async () => {
-    const { kvs } = await client.range({ prefix: "/late/catalog/" });
+    const { kvs } = await client.range({ prefix: "/late/registry/" });
     return kvs.some((row) => row.text().includes("minute 61.1")) || undefined;
   });
 });
@@ -135,6 +134,7 @@ test("run deregisters a program that exits, and does not start one that it may n
     assert.equal(outcome.code, code, line);
   };
   await check(1, "job -- false", /ended with 1/);
+  await check(0, "job -- true", /^/);
   await check(127, "job -- ./missing", /^Cannot run ".\/missing"/);
   await check(128, "job true", /then -- and the command/);
   await check(128, "a/b -- true", /service: expected letters/);
@@ -151,7 +151,7 @@ test("run deregisters a program that exits, and does not start one that it may n
   );
 });
 
-test("a user who may write only the service's part of the registry is registered while healthy", async (t) => {
+test("a user who may write only the service's part of the registry is listed as critical too", async (t) => {
   await using root = connect({
     endpoints: cluster.endpoints,
     auth: { user: "root", password: "secret" },
@@ -169,14 +169,12 @@ test("a user who may write only the service's part of the registry is registered
     "exec sleep 600",
   );
   await program.errorOutput(/is registered/);
-  assert.deepEqual((await root.get("/quorate/registry/old/a"))?.json(), {
-    address: `127.0.0.1:${port}`,
-    metadata: {},
-    tags: [],
-  });
+  const row = async () => (await root.get("/quorate/registry/old/a"))?.text() ?? "";
+  assert.match(await row(), /^{"address":.*"status":"passing"/);
   server.close();
-  await program.errorOutput(/is deregistered. To stay listed .*catalog\/services\/old/);
-  assert.equal(await root.get("/quorate/registry/old/a"), undefined);
+  await program.errorOutput(/is listed as critical/);
+  assert.match(await row(), /^{"unavailable":.*"status":"critical"/);
   program.signal("SIGTERM");
   assert.equal((await program.end()).code, 143);
+  assert.equal((await root.range({ prefix: "/quorate/registry/old/" })).count, 0);
 });

@@ -86,6 +86,7 @@ export class ExporterProcess {
       );
     this.#services = mirror(registryPrefix, (kv): RegistryRow => {
       const row = parseInstance(kv.keyText().slice(registryPrefix.length), kv.text());
+      if ("absence" in row) return {};
       const target = "instance" in row ? scrapeTarget(row.instance.address) : row;
       return "problem" in target ? { ...row, problem: target.problem } : row;
     });

@@ -7,15 +7,17 @@ import {
   HistoryRecorder,
   type Instance,
   isDenied,
-  isProgram,
   type Maintenance,
-  setProgramMaintenance,
+  type ServiceDefinition,
+  setOwnMaintenance,
+  setOwnWeights,
+  updateMaintenanceCopies,
   updateRegistryCopies,
 } from "@quorate/registry";
 
 /**
- * Changes one node. Unless the node's agent runs, this also updates the health history, and the
- * copies of the instances that `Registry` and the exporter read.
+ * Changes one node, and the copies of its maintenance. Unless the node's agent runs, this also updates
+ * the health history, and the copies of the instances that `Registry` and the exporter read.
  *
  * @returns False if the user may not update those copies, so that they stay outdated until an agent
  *   does.
@@ -29,6 +31,7 @@ export async function changeNode(
   const node = catalog.node(name);
   const instances = [...catalog.instancesOf(name)];
   await change(new CatalogWriter(catalog));
+  const isCopied = await ifPermitted(updateMaintenanceCopies(catalog, name));
   if (node?.isAlive === true && !node.definition.isExternal) return true;
   await using history = new HistoryRecorder(client, keys.root.replace(/catalog\/$/, "history/"));
   const changed = catalog.node(name);
@@ -37,8 +40,12 @@ export async function changeNode(
     history.recordInstance(previous, catalog.instancesOf(name).get(id));
   // If the user may not read the registry, `registryRoot` is an empty stand-in inside the catalog.
   if (registryRoot.startsWith(keys.root)) return false;
+  return isCopied && (await ifPermitted(updateRegistryCopies(catalog, name)));
+}
+
+async function ifPermitted(writing: Promise<void>): Promise<boolean> {
   try {
-    await updateRegistryCopies(catalog, name);
+    await writing;
     return true;
   } catch (error) {
     if (isDenied(error)) return false;
@@ -58,15 +65,28 @@ export async function changeMaintenance(
   id: string,
   maintenance: Maintenance | undefined,
 ): Promise<boolean> {
-  const program = catalog.instancesOf(node).has(id)
-    ? undefined
-    : instancesWith(catalog, id, node).find(isProgram);
-  if (program === undefined)
-    return await changeNode(catalog, node, (writer) =>
-      writer.setMaintenance(node, id, maintenance),
-    );
-  await setProgramMaintenance(catalog, program, maintenance);
-  return true;
+  const own = selfRegisteredWith(catalog, node, id);
+  for (const each of own) await setOwnMaintenance(catalog, each, maintenance);
+  if (own.length > 0) return true;
+  return await changeNode(catalog, node, (writer) => writer.setMaintenance(node, id, maintenance));
+}
+
+/** Sets an instance's share of the traffic. */
+export async function changeWeights(
+  catalog: Catalog,
+  node: string,
+  id: string,
+  weights: ServiceDefinition["weights"],
+): Promise<void> {
+  const own = selfRegisteredWith(catalog, node, id);
+  for (const each of own) await setOwnWeights(catalog, each, weights);
+  if (own.length === 0)
+    await changeNode(catalog, node, (writer) => writer.setWeights(node, id, weights));
+}
+
+/** Several services may share an id, as when one server has joined under two names. */
+function selfRegisteredWith(catalog: Catalog, node: string, id: string): readonly Instance[] {
+  return catalog.instancesOf(node).has(id) ? [] : instancesWith(catalog, id, node);
 }
 
 /** The instances with an id, on one node or on any. O(instances). */

@@ -35,7 +35,9 @@ export function followHistory(
       if (!isReload || next !== undefined || previous?.node.name !== name)
         onInstance(previous, next);
     },
-    onRegistryInstance: onInstance,
+    onRegistryInstance: (previous, next) => {
+      if (deputy.isReady) recorder.recordInstance(previous, next);
+    },
     onNode: (node) => {
       const previous = nodes.get(node.name);
       if (node.createRevision === 0) return void nodes.delete(node.name);

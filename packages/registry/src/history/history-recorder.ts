@@ -85,7 +85,7 @@ export class HistoryRecorder implements AsyncDisposable {
    */
   // Hot: once for every registration.
   recordInstance(previous: Instance | undefined, next: Instance | undefined): void {
-    if (previous === undefined) return;
+    if (previous === undefined || previous.origin?.kind === "witness") return;
     const atMillis = this.#client.runtime.clock.wallMillis();
     const removal = {
       check: wholeInstance,

@@ -30,8 +30,12 @@ export class HistoryKeys extends CatalogKeys {
     return super.service(service.toLowerCase());
   }
 
-  of({ node, definition: { service, id } }: Instance): string {
-    return this.instance(node.name, { service: service.toLowerCase(), id });
+  of({ node, origin, address, definition: { service, id } }: Instance): string {
+    // `quoratectl run` records its program too, and does not know the node of its host.
+    return this.instance(origin === undefined ? node.name : address, {
+      service: service.toLowerCase(),
+      id,
+    });
   }
 }
 

@@ -3,6 +3,7 @@
  * The rows are described in `packages/registry/DESIGN.md`. A row that makes no sense is still in
  * its node's part and in the whole.
  */
+import { isIPv6 } from "node:net";
 import { catalogParts } from "@quorate/api";
 import { crc32c } from "@quorate/encoding";
 import { asBuffer, decodeStored, type Key, keyFromBytes } from "@quorate/mvcc";
@@ -29,9 +30,15 @@ export interface IndexedRow {
   readonly companions: readonly Key[];
   /** The node and the id of an instance. Of two rows that share them, one hides the other. */
   readonly identity?: string;
+  /** The hosts of a node, by which the instances that register themselves find it. */
+  readonly hosts?: readonly string[];
+  /** The host of such an instance, and the part that needs the nodes of that host. */
+  readonly guest?: { readonly host: string; readonly part: string };
+  /** Whether this is no row of the store, and only brings its companions into its parts. */
+  readonly isLink?: true;
 }
 
-type Place = Pick<IndexedRow, "group" | "parts" | "companions" | "identity">;
+type Place = Omit<IndexedRow, "key" | "bytes" | "checksum">;
 
 const none: readonly never[] = [];
 
@@ -67,9 +74,16 @@ function placeInCatalog(root: Key, key: Key, value: Buffer): Place {
         ...lookUpsOf("node", name, addresses),
       ],
       companions: [`${root}alive/${node}`, stateOf("serfHealth"), ...states],
+      hosts: [...new Set([address, name].filter(isText).map((each) => each.toLowerCase()))],
     };
   const parts = [catalogParts.service(name), ...lookUpsOf("service", name, addresses)];
-  if (node === "") return { group: catalogParts.service(name), parts, companions: none };
+  if (node === "")
+    return {
+      group: catalogParts.service(name),
+      parts,
+      companions: none,
+      ...guestOf(name, address),
+    };
   const companions = [...states, `${root}nodes/${node}`, `${root}alive/${node}`];
   return {
     group: catalogParts.node(nameOf(node)),
@@ -81,17 +95,30 @@ function placeInCatalog(root: Key, key: Key, value: Buffer): Place {
 
 /** @param path - `<service>/<id>` */
 function placeInRegistry(path: Key, value: Buffer): Place {
-  const { address, catalog } = fieldsOf(parse(value));
+  const {
+    catalog,
+    unavailable,
+    address = fieldsOf(unavailable)["address"],
+  } = fieldsOf(parse(value));
   const { node, id } = fieldsOf(catalog);
   if (typeof node === "string" && typeof id === "string") return alone(catalogParts.node(node));
   const [, service = "", owner] = /^\/?(.*)\/(?:([^/:]+):)?[^/]*$/s.exec(textOf(path)) ?? [];
-  const host = /^(?:\w+:\/\/)?(\[.*\]|[^:/?]*)/.exec(String(address))?.[1];
+  const [, bracketed, plain] = /^(?:\w+:\/\/)?(?:\[(.*)\]|([^:/?]*))/.exec(String(address)) ?? [];
+  const host = isIPv6(String(address)) ? address : (bracketed ?? plain);
+  // A witness means something only beside all instances of its service, so no address finds it.
+  const lookUps = lookUpsOf("service", service, path.endsWith("/") ? none : [host]);
   return {
     // The agent of a node must see a row that has the key of one of its copies.
     group: owner === undefined ? catalogParts.service(service) : catalogParts.node(owner),
-    parts: [catalogParts.service(service), ...lookUpsOf("service", service, [host])],
+    parts: [catalogParts.service(service), ...lookUps],
     companions: none,
+    ...guestOf(service, host),
   };
+}
+
+function guestOf(service: string, host: unknown): Pick<Place, "guest"> {
+  if (!isText(host)) return {};
+  return { guest: { host: host.toLowerCase(), part: catalogParts.service(service) } };
 }
 
 function alone(group: string): Place {

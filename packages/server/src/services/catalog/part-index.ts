@@ -1,6 +1,7 @@
 /** The rows of a catalog in memory, by the parts that they belong to. It does no I/O. */
 import { catalogParts, deputyCount } from "@quorate/api";
 import type { Key } from "@quorate/mvcc";
+import { HostLinks } from "./host-links.ts";
 import type { IndexedRow, Roots } from "./indexed-row.ts";
 
 /** A key that was written or deleted. */
@@ -41,6 +42,7 @@ export class PartIndex {
   readonly #rows = new Map<Key, IndexedRow>();
   readonly #groups = new Map<string, Group>();
   readonly #groupsOfPart = new Map<string, Set<string>>();
+  readonly #links = new HostLinks();
   readonly #alive = new Set<Key>();
   #deputies: Rows = noRows;
 
@@ -71,6 +73,7 @@ export class PartIndex {
         const row = group.rows.get(key);
         if (row !== undefined) piece.set(key, row);
       }
+    for (const { key, isLink } of named) if (isLink) piece.delete(key);
     return piece;
   }
 
@@ -85,18 +88,24 @@ export class PartIndex {
       if (movesByGroup.get(group)?.push(move) === undefined) movesByGroup.set(group, [move]);
     };
     let mayChangeDeputies = false;
-    for (const { key, row } of changes) {
+    const links = new Map<Key, IndexedRow | undefined>();
+    const change = (key: Key, row: IndexedRow | undefined): void => {
       const before = this.#rows.get(key);
       const isStaying = before?.group === row?.group;
       if (before !== undefined) note(before.group, [key, before, isStaying ? row : undefined]);
       if (row !== undefined && !isStaying) note(row.group, [key, undefined, row]);
       if (row === undefined) this.#rows.delete(key);
       else this.#rows.set(key, row);
+    };
+    for (const { key, row } of changes) {
+      for (const link of this.#links.move(this.#rows.get(key), row)) links.set(...link);
+      change(key, row);
       if (!key.startsWith(this.#alivePrefix)) continue;
       mayChangeDeputies ||= this.#mayBeDeputy(key);
       if (row === undefined) this.#alive.delete(key);
       else this.#alive.add(key);
     }
+    for (const link of links) change(...link);
     const deltas = [...movesByGroup].flatMap(([group, moves]) =>
       this.#applyToGroup(group, moves, followed),
     );
@@ -113,8 +122,9 @@ export class PartIndex {
     const pieces = parts.map((part) => [part, this.pieceOf(part, name)] as const);
     for (const move of moves) this.#move(name, move);
     const containers = isNodePart(name) ? [catalogParts.whole, name] : [catalogParts.whole];
+    const stored = moves.filter(([, before, after]) => (before ?? after)?.isLink !== true);
     return [
-      ...containers.flatMap((part) => (followed.has(part) ? toDelta(part, name, moves) : [])),
+      ...containers.flatMap((part) => (followed.has(part) ? toDelta(part, name, stored) : [])),
       ...pieces.flatMap(([part, before]) =>
         toDelta(part, name, differences(before, this.pieceOf(part, name))),
       ),
@@ -151,8 +161,8 @@ export class PartIndex {
       addTo(this.#groupsOfPart, part, name);
     }
     if (after === undefined) group.rows.delete(key);
-    else group.rows.set(key, after);
-    if (group.rows.size === 0) this.#groups.delete(name);
+    else if (after.isLink !== true) group.rows.set(key, after);
+    if (group.rows.size + group.named.size === 0) this.#groups.delete(name);
     else this.#groups.set(name, group);
   }
 
