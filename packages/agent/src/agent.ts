@@ -3,6 +3,7 @@ import { ConsulApi, findsOn, notServed } from "@quorate/consul-api";
 import { DnsServer } from "@quorate/dns";
 import {
   anyone,
+  type Call,
   createRouter,
   guardOf,
   healthRoutes,
@@ -35,7 +36,7 @@ import { type MetricsPages, MetricsPort } from "./metrics-port.ts";
 import type { AgentOptions } from "./options.ts";
 import { Prober } from "./prober.ts";
 import { Reporter } from "./reporter.ts";
-import { serveScrapeTargets, stateOf } from "./scrape-targets.ts";
+import { serveScrapeTargets, serveTaggedTargets, stateOf } from "./scrape-targets.ts";
 import { SelfExamination } from "./self-examination.ts";
 import { tokenOptionsOf } from "./token-options.ts";
 import { traceRoutes } from "./traced-routes.ts";
@@ -267,15 +268,21 @@ export class Agent {
 
   #createMetricsPort(): MetricsPort {
     const metrics = createAgentMetrics(this.#metrics);
+    const readerOf = async ({ request }: Call) => {
+      if (this.#problem !== undefined) throw new HttpError(503, this.#problem);
+      // The problem's own text may quote the store's addresses.
+      if (this.#api.problem !== undefined)
+        throw new HttpError(503, "This agent cannot check permissions; see its log.");
+      return await this.#api.scraperOf(request, false);
+    };
     const pages: MetricsPages = {
       metrics: async (call) => metrics(call, await this.#api.scraperOf(call.request, false)),
-      instances: async (call) => {
-        if (this.#problem !== undefined) throw new HttpError(503, this.#problem);
-        // The problem's own text may quote the store's addresses.
-        if (this.#api.problem !== undefined)
-          throw new HttpError(503, "This agent cannot check permissions; see its log.");
-        const caller = await this.#api.scraperOf(call.request, false);
-        await serveInstanceStates(this.#catalog, call, caller);
+      instances: async (call) => serveInstanceStates(this.#catalog, call, await readerOf(call)),
+      targets: async (call) => {
+        const caller = await readerOf(call);
+        // What this host's programs may read without a token is not meant for the network.
+        const isStranger = caller.user === "" || caller.token === this.#api.anonymous.token;
+        await serveTaggedTargets(this.#catalog, call, isStranger ? undefined : caller);
       },
     };
     return new MetricsPort(this.#options, pages, this.#logger);

@@ -9,7 +9,7 @@ import type { Catalog, Instance } from "@quorate/registry";
 import { createMetricsHandler, type ExposedMetric, type Sample } from "@quorate/telemetry";
 import { instanceCatalogue } from "./agent-catalogue.ts";
 import { instancesPerStep, requireFreshCatalog, stateSamplesOf } from "./instance-series.ts";
-import { mayListServices, servicesFor } from "./scrape-targets.ts";
+import { deniedOnMetricsPort, mayListServices, servicesFor } from "./scrape-targets.ts";
 
 const hidden = "hidden";
 
@@ -24,12 +24,7 @@ export async function serveInstanceStates(
   if (unknown !== undefined)
     throw new HttpError(400, `parameter "${unknown}" is not known on this port, expected service`);
   const names = query.getAll("service");
-  if (!mayListServices(catalog, names, caller))
-    throw new HttpError(
-      403,
-      "Permission denied: expected a token that may read these services, such as agent-token in " +
-        "the folder that quoratectl init writes for Prometheus. This port takes no passwords",
-    );
+  if (!mayListServices(catalog, names, caller)) throw deniedOnMetricsPort();
   const instances = (await servicesFor(catalog, names, caller))
     .flatMap((service) => service.instances)
     .filter((each) => finds(caller, each));

@@ -13,10 +13,11 @@ import {
 import { type Logger, messageOf } from "@quorate/platform";
 import type { AgentOptions } from "./options.ts";
 
-/** The handlers of the port's two pages. */
+/** The handlers of the port's pages. */
 export interface MetricsPages {
   metrics(call: Call): Promise<void>;
   instances(call: Call): Promise<void>;
+  targets(call: Call): Promise<void>;
 }
 
 const retryMillis = 2_000;
@@ -40,6 +41,7 @@ export class MetricsPort {
         access: anyone,
         handle: pages.instances,
       }),
+      route({ methods: ["GET"], path: "/sd", access: anyone, handle: pages.targets }),
     ];
     const guard = guardOf({ ...options, listenHost: options.metricsAddress?.host ?? "" });
     const router = createRouter([{ routes }], { guard, logger });

@@ -127,7 +127,7 @@ export const commandLine: ServiceCommandLine<AgentOptions> = defineService({
       help: "the same for one IP address (default: three quarters of all)",
     }),
     metricsAddress: address({
-      help: "where to serve /metrics and the states of instances, without TLS; it takes tokens, but no passwords",
+      help: "where to serve /metrics, the states of instances and scrape targets, without TLS; it takes tokens, but no passwords",
     }),
     defaultTokenFile: text({
       placeholder: "FILE",

@@ -11,6 +11,11 @@ import {
   targetGroups,
 } from "@quorate/registry";
 
+/** The tag by which an instance asks to be scraped. */
+const scrapeTag = "metrics";
+/** The keys of its metadata that say where. */
+const scrapeKeys = ["metrics_path", "metrics_port"];
+
 /** The health of an instance, with maintenance as a state of its own. */
 export function stateOf(instance: Instance): Instance["status"] | "maintenance" {
   return isInMaintenance(instance) ? "maintenance" : instance.status;
@@ -65,28 +70,64 @@ export async function serveScrapeTargets(
   const records = (await servicesFor(catalog, names, caller))
     .flatMap((service) => (health === "any" ? service.instances : service.available))
     .filter((instance) => finds(caller, instance))
-    .map((instance) => {
-      const { service, id, tags: own, meta } = instance.definition;
-      const labels = {
-        __meta_quorate_node: instance.node.name,
-        __meta_quorate_health: stateOf(instance),
-      };
-      return {
-        service,
-        id,
-        address: instance.url ?? hostPortOf(instance),
-        tags: own,
-        metadata: meta,
-        labels,
-      };
+    .map(recordOf);
+  respondWithTargets(catalog, response, targetGroups(records, { services: [], tags }));
+}
+
+/**
+ * Serves `http_sd` on the port of `--metrics-address`, which is on the network without TLS: the
+ * instances with the tag `metrics` in any state, and of their tags and metadata only what a scrape
+ * needs.
+ *
+ * @param caller - Undefined for one without a token of its own.
+ */
+export async function serveTaggedTargets(
+  catalog: Catalog,
+  { response, query }: Call,
+  caller: Caller | undefined,
+): Promise<void> {
+  // A filter by tags would tell whether a guessed tag exists.
+  const unknown = [...query.keys()].find((name) => name !== "token");
+  if (unknown !== undefined)
+    throw new HttpError(400, `parameter "${unknown}" is not known on this port, expected none`);
+  if (caller === undefined || !mayListServices(catalog, [], caller)) throw deniedOnMetricsPort();
+  const records = (await servicesFor(catalog, [], caller))
+    .flatMap((service) => service.instances)
+    .filter((each) => each.definition.tags.includes(scrapeTag) && finds(caller, each))
+    .map(recordOf)
+    .map((record) => {
+      const shown = Object.entries(record.metadata).filter(([name]) => scrapeKeys.includes(name));
+      return { ...record, tags: [scrapeTag], metadata: Object.fromEntries(shown) };
     });
+  respondWithTargets(catalog, response, targetGroups(records, { services: [], tags: [] }));
+}
+
+/** The response of the port of `--metrics-address` to a caller who may not read the services. */
+export function deniedOnMetricsPort(): HttpError {
+  return new HttpError(
+    403,
+    "Permission denied: expected a token that may read these services, such as agent-token in " +
+      "the folder that quoratectl init writes for Prometheus. This port takes no passwords",
+  );
+}
+
+function recordOf(instance: Instance) {
+  const { service, id, tags, meta } = instance.definition;
+  const labels = {
+    __meta_quorate_node: instance.node.name,
+    __meta_quorate_health: stateOf(instance),
+  };
+  const address = instance.url ?? hostPortOf(instance);
+  return { service, id, address, tags, metadata: meta, labels };
+}
+
+function respondWithTargets(
+  catalog: Catalog,
+  response: Call["response"],
+  groups: ReturnType<typeof targetGroups>,
+): void {
   response
     .setHeader("Age", Math.floor(catalog.ageMillis / 1_000))
     .setHeader("Cache-Control", "no-cache");
-  respondWithText(
-    response,
-    200,
-    JSON.stringify(targetGroups(records, { services: [], tags })),
-    "application/json; charset=utf-8",
-  );
+  respondWithText(response, 200, JSON.stringify(groups), "application/json; charset=utf-8");
 }

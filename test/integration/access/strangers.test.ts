@@ -68,7 +68,7 @@ async function plant(): Promise<void> {
       Name: service,
       ID: id,
       Address: address,
-      Tags: [tag],
+      Tags: [tag, "metrics"],
       Meta: { password: metadata },
     },
     [`kv/${key}`]: { value },
@@ -151,6 +151,7 @@ test("the tokens of init find services on an agent's ports, and change nothing",
   const pages = [
     ["agent-metrics", "/metrics"],
     ["agent-metrics", "/metrics/instances"],
+    ["agent-metrics", "/sd"],
     ["agent-http", "/metrics"],
     ["agent-http", "/sd"],
     ["agent-http", "/v1/catalog/services"],
@@ -165,7 +166,11 @@ test("the tokens of init find services on an agent's ports, and change nothing",
   const own = await ask("agent-metrics", "/metrics", stranger);
   assert.match(own.text, /^quorate_agent_catalog_whole /m);
   assert.doesNotMatch(own.text, /planted/);
-  assert.equal((await ask("agent-metrics", "/metrics/instances", stranger)).status, 403);
+  for (const path of ["/metrics/instances", "/sd"])
+    assert.equal((await ask("agent-metrics", path, stranger)).status, 403, path);
+  const targets = await ask("agent-metrics", "/sd", asPrometheus);
+  assert.doesNotMatch(targets.text, /planted-(tag|metadata|rack)/);
+  assert.equal((await ask("agent-metrics", `/sd?tag=${planted.tag}`, asPrometheus)).status, 400);
   const put = { method: "PUT", headers: { "x-consul-token": cluster.read("tokens/traefik") } };
   assert.equal(
     (await ask("agent-http", "/v1/agent/service/register", put, { Name: "a" })).status,

@@ -32,7 +32,13 @@ function untilInState(url: string, state: string, count: number): Promise<readon
 test("an instance has its state and its names, and no tag, metadata or address", async () => {
   await using cluster = await startMemberInProcess();
   await using agent = await startWithPort(cluster.endpoints);
-  const service = { Name: "web", ID: "a", Address: "10.1.2.3", Tags: ["blue"], Meta: { k: "v" } };
+  const service = {
+    Name: "web",
+    ID: "a",
+    Address: "10.1.2.3",
+    Tags: ["blue", "metrics"],
+    Meta: { k: "v" },
+  };
   const request = { method: "PUT", body: JSON.stringify(service) };
   assert.equal((await fetch(`${agent.url}/v1/agent/service/register`, request)).status, 200);
 
@@ -47,6 +53,9 @@ test("an instance has its state and its names, and no tag, metadata or address",
   ]);
   for (const guess of ["blue", "red"])
     assert.equal((await fetch(`${agent.instancesUrl}?tag=${guess}`)).status, 400, guess);
+  // This agent checks no tokens, so nobody can show that the addresses are meant for them.
+  for (const path of ["/sd", "/sd?token=any"])
+    assert.equal((await fetch(new URL(path, agent.instancesUrl))).status, 403, path);
 });
 
 test("names that hold an address are hidden, and each instance keeps its own series", async () => {
