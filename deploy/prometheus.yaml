@@ -49,10 +49,10 @@ scrape_configs:
       - source_labels: [id]
         target_label: instance
 
-  # What is registered, with an agent or in the store. Failing instances stay, and show as down.
+  # The instances with the tag metrics, with an agent or in the store. Critical ones stay, so that a dead one shows as down.
   - job_name: registered
     http_sd_configs:
-      - url: http://agent:8500/sd?health=any
+      - url: http://agent:8500/sd?tag=metrics&health=any
         refresh_interval: 15s
     relabel_configs:
       - source_labels: [__meta_quorate_service]
@@ -62,3 +62,10 @@ scrape_configs:
       # An id is unique only on its node.
       - source_labels: [__meta_quorate_node]
         target_label: node
+      - source_labels: [__meta_quorate_metadata_metrics_path]
+        regex: (.+)
+        target_label: __metrics_path__
+      - source_labels: [__address__, __meta_quorate_metadata_metrics_port]
+        regex: (.+?)(?::\d+)?;(\d+)
+        replacement: $1:$2
+        target_label: __address__

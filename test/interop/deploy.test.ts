@@ -383,7 +383,7 @@ describe("prometheus.yaml", () => {
     const { host, port } = new URL(agent.url);
     const put = (path: string, body = {}) =>
       fetch(`${agent.url}/v1/agent/service/${path}`, { method: "PUT", body: JSON.stringify(body) });
-    const web = { Name: "web", Address: "127.0.0.1", Port: Number(port) };
+    const web = { Name: "web", Address: "127.0.0.1", Port: Number(port), Tags: ["metrics"] };
     await put("register", { ...web, ID: "a", Meta: { "a-b": 'x"\n' } });
     await put("register", { ...web, ID: "b", Check: { TTL: "1h" } });
     await put("register", { ...web, ID: "c", Check: { TTL: "1h" } });

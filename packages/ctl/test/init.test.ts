@@ -125,11 +125,49 @@ hosts:
   const alerts = readFileSync(join(import.meta.dirname, "../../../deploy/alerts.yaml"), "utf8");
   for (const job of [...roles.map(unitOf), ...(alerts.match(/(?<=\bjob=")[\w-]+/g) ?? [])])
     assert.match(targetsOf(job).join(), /^10\.0\.0\.1:/, job);
-  assert.equal(read("prometheus/prometheus.yaml").match(/_file: agent-token/g)?.length, 2);
+  assert.equal(read("prometheus/prometheus.yaml").match(/_file: agent-token/g)?.length, 4);
   const agents = ["10.0.0.1:8505", "named.example:8505", "[fd00::1]:9000"];
   assert.deepEqual(targetsOf("quorate-agent"), agents);
   assert.deepEqual(targetsOf("quorate-instances"), agents.slice(0, 2));
   assert.equal(parse(read("hosts/named/agent/settings.yaml"))["metrics-address"], "0.0.0.0:8505");
+});
+
+test("Prometheus writes to the routers' load balancer, or else to each router", async () => {
+  const { init, read } = workplace();
+  const urlsWith = async (names: string): Promise<readonly string[]> => {
+    await init(`receiver: http://10.0.0.9/write
+hosts:
+  one: { address: 10.0.0.1, roles: [member, aggregator] }
+  r1: { address: 10.0.0.2, roles: [router], names: [lb.example] }
+  r2: { address: 10.0.0.3, roles: [router], names: [${names}] }`);
+    return read("prometheus/prometheus.yaml").match(/(?<=url: https:..)[^/]+/g) ?? [];
+  };
+  assert.deepEqual(await urlsWith(""), ["10.0.0.2:7206", "10.0.0.3:7206"]);
+  assert.deepEqual(await urlsWith("lb.example"), ["lb.example:7206"]);
+});
+
+test("the shipped and the generated job for services have the same labels and convention", async () => {
+  const { init, read } = workplace();
+  await init(one.replace("member", "member, agent"));
+  const shipped = readFileSync(
+    join(import.meta.dirname, "../../../deploy/prometheus.yaml"),
+    "utf8",
+  );
+  const [ours, theirs] = [read("prometheus/prometheus.yaml"), shipped].map((text) => {
+    const { job_name, relabel_configs } = parse(text).scrape_configs.at(-1);
+    return { job_name, relabel_configs };
+  });
+  assert.deepEqual(ours, theirs);
+});
+
+test("a unit adds no state of the cluster to settings in which the operator has set or removed it", async () => {
+  const { init, read } = workplace();
+  await init(one);
+  assert.match(read("hosts/one/member/unit.conf"), /^ExecStartPost=/m);
+  for (const state of ["new", "null"]) {
+    await init(`${one}settings: { member: { initial-cluster-state: ${state} } }`);
+    assert.doesNotMatch(read("hosts/one/member/unit.conf"), /ExecStartPost/);
+  }
 });
 
 test("a member on a loopback address may call itself from 127.0.0.1", async () => {
@@ -287,7 +325,7 @@ hosts: { one: { address: 127.0.0.1, roles: [member], ports: { client: ${client},
     assert.equal(JSON.parse((await createUsers()).stdout).isPasswordRight, false);
     await asRoot("get", "a");
   }
-  assert.deepEqual(await init(list), ["hosts/one"]);
+  assert.deepEqual(await init(list), [], "--users has brought the folder up to date");
   const [present, wanted] = [first, `${first}initial-cluster-state: existing\n`].map((text) => ({
     "settings.yaml": text,
   }));

@@ -3,6 +3,7 @@
  * the paths of a host into its directory, and {@link Hosts} runs the units that they have started.
  */
 import assert from "node:assert/strict";
+import { execSync } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -96,16 +97,25 @@ export class Hosts implements AsyncDisposable {
     return units;
   }
 
-  /** Kills a unit, named as `HOST UNIT`, and runs the command of its drop-in. */
+  /** Kills a unit, named as `HOST UNIT`, and runs the commands of its drop-in. */
   async restart(name: string, meanwhile?: () => unknown): Promise<ChildProgram> {
     await this.#units.get(name)?.[Symbol.asyncDispose]();
     await meanwhile?.();
     const [host = "", unit] = name.split(" ");
     const dropIn = join(this.directory, host, `etc/systemd/system/${unit}.service.d/init.conf`);
-    const [program, ...flags] =
-      /^ExecStart=(.+)/m.exec(readFileSync(dropIn, "utf8"))?.[1]?.split(" ") ?? [];
-    const started = new ChildProgram(`${root}node_modules/.bin/${program}`, flags);
+    const text = readFileSync(dropIn, "utf8");
+    const [program, ...flags] = /^ExecStart=(.+)/m.exec(text)?.[1]?.split(" ") ?? [];
+    const started = new ChildProgram(`${root}node_modules/.bin/${program}`, flags, {
+      timeoutMillis: waitMillis,
+    });
     this.#units.set(name, started);
+    // A member tells systemd that it is ready just before it logs that. One that waits never does.
+    const next = /^ExecStartPost=[-+]*(.+)/m.exec(text)?.[1];
+    if (next !== undefined)
+      void started.errorOutput(/ready to serve client requests/).then(
+        () => execSync(next),
+        () => undefined,
+      );
     return started;
   }
 

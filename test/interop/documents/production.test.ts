@@ -6,8 +6,9 @@ import { readFileSync, rmSync } from "node:fs";
 import { createServer } from "node:http";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
-import { after, test } from "node:test";
+import { after, describe, test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
+import { join as joinAs } from "@quorate/app";
 import { connect } from "@quorate/client";
 import { memberCatalogue } from "@quorate/telemetry";
 import { uncompressSync } from "snappy";
@@ -15,6 +16,7 @@ import { parse } from "yaml";
 import { agentCatalogue, instanceCatalogue } from "../../../packages/agent/src/agent-catalogue.ts";
 import { aggregatorCatalogue } from "../../../packages/aggregator/src/aggregator-metrics.ts";
 import { routerCatalogue } from "../../../packages/aggregator/src/router-metrics.ts";
+import { ChildProgram } from "../../support/child-program.ts";
 import { until } from "../../support/deadline.ts";
 import { freePorts } from "../../support/free-port.ts";
 import { inTurn } from "../../support/in-turn.ts";
@@ -103,12 +105,31 @@ function post(host: string, pod: string, value: number, token: string): string {
     -d '{"tags":${tags},"timestamp":"'\${now:=$(date +%s)}'","value":${value}}' || true\n`;
 }
 
+/** What `init` has written for Prometheus, with absolute paths. */
+function prometheusSettings(refreshInterval = "15s") {
+  const folder = join(hosts.directory, "cluster/prometheus");
+  const written = readFileSync(join(folder, "prometheus.yaml"), "utf8");
+  return parse(
+    written.replaceAll("_file: ", `_file: ${folder}/`).replaceAll("15s", refreshInterval),
+  );
+}
+
 test("from a list of hosts to a cluster with TLS and users", async () => {
   await hosts.saveList(block("list"), additions);
   await succeed(block("install"));
   assert.equal((await hosts.startUnits()).length, 8);
   assert.match(await succeed(block("users")), /New users: root, agent@one/);
   await succeed("promtool check config cluster/prometheus/prometheus.yaml");
+});
+
+test("one installation leaves each host with the files of the final folder", async () => {
+  assert.match(await succeed("quoratectl init cluster.yaml"), /^Nothing has changed/);
+  const marks = "cat {one,two,three}/etc/quorate/member/settings.yaml | grep -c 'state: existing'";
+  await eventually(marks, (count) => count === "3\n");
+  for (const host of ["one", "a1"])
+    await succeed(`scp -r cluster/hosts/${host} ${host}:
+      for role in ${host}/${host}/*/; do diff -r $role ${host}/etc/quorate/$(basename $role); done`);
+  assert.equal(await succeed("find */etc/quorate/*/ -type f -perm /o=rwx"), "");
 });
 
 test("a service is found by DNS", () => {
@@ -137,38 +158,96 @@ test("a rule is in force, for senders with the token", async () => {
   assert.equal(await succeed(post("a1", "c", 5, "guessed")), "401 ");
 });
 
-test("Prometheus scrapes all programs, and has a job for each metric that an alert reads", async () => {
-  const folder = join(hosts.directory, "cluster/prometheus");
-  const written = readFileSync(join(folder, "prometheus.yaml"), "utf8");
-  const { scrape_configs } = parse(written.replaceAll("_file: ", `_file: ${folder}/`));
-  await using prometheus = await Prometheus.start({
-    global: { scrape_interval: "3s" },
-    scrape_configs,
+// Each Prometheus takes five seconds to find its targets, so the two wait together.
+describe("the configuration for Prometheus", { concurrency: true }, () => {
+  test("Prometheus scrapes all programs, and has a job for each metric that an alert reads", async () => {
+    const { scrape_configs } = prometheusSettings();
+    await using prometheus = await Prometheus.start({
+      global: { scrape_interval: "3s" },
+      scrape_configs: scrape_configs.slice(0, -1),
+    });
+    const ask = `curl -s ${prometheus.url}/api/v1`;
+    // Two of the eight programs are also scraped for the instances.
+    await eventually(`${ask}/targets`, (all) => all.match(/"health":"up"/g)?.length === 10);
+    await eventually(`${ask}/query?query=quorate_instance_state`, (all) => all.includes('"web"'));
+    // Many series appear only in trouble, so the catalogues say what a job can give.
+    const catalogues: Readonly<Record<string, object>> = {
+      quorate: memberCatalogue,
+      "quorate-aggregator": aggregatorCatalogue,
+      "quorate-router": routerCatalogue,
+      "quorate-agent": agentCatalogue,
+      "quorate-instances": instanceCatalogue,
+    };
+    const known = scrape_configs.flatMap(({ job_name }: { job_name: string }) =>
+      Object.keys(catalogues[job_name] ?? {}),
+    );
+    const alerts = readFileSync(join(root, "deploy/alerts.yaml"), "utf8");
+    const { groups } = parse(alerts) as { groups: { rules: { expr: string }[] }[] };
+    const missing = groups
+      .flatMap(({ rules }) =>
+        rules.flatMap(({ expr }) => expr.match(/\b(quorate|etcd)_\w+/g) ?? []),
+      )
+      .filter((name) => !known.includes(name.replace(/_bucket$/, "")));
+    assert.deepEqual(missing, []);
+    const agent = scrape_configs.at(-2).static_configs[0].targets[0];
+    const statuses = { "v1/agent/self": "404", "v1/catalog/services": "404", sd: "403" };
+    for (const [path, status] of Object.entries(statuses))
+      assert.equal(
+        await succeed(`curl -s -o /dev/null -w '%{http_code}' ${agent}/${path}`),
+        status,
+      );
   });
-  const ask = `curl -s ${prometheus.url}/api/v1`;
-  // Two of the eight programs are also scraped for the instances.
-  await eventually(`${ask}/targets`, (all) => all.match(/"health":"up"/g)?.length === 10);
-  await eventually(`${ask}/query?query=quorate_instance_state`, (all) => all.includes('"web"'));
-  // Many series appear only in trouble, so the catalogues say what a job can give.
-  const catalogues: Readonly<Record<string, object>> = {
-    quorate: memberCatalogue,
-    "quorate-aggregator": aggregatorCatalogue,
-    "quorate-router": routerCatalogue,
-    "quorate-agent": agentCatalogue,
-    "quorate-instances": instanceCatalogue,
-  };
-  const known = scrape_configs.flatMap(({ job_name }: { job_name: string }) =>
-    Object.keys(catalogues[job_name] ?? {}),
-  );
-  const alerts = readFileSync(join(root, "deploy/alerts.yaml"), "utf8");
-  const { groups } = parse(alerts) as { groups: { rules: { expr: string }[] }[] };
-  const missing = groups
-    .flatMap(({ rules }) => rules.flatMap(({ expr }) => expr.match(/\b(quorate|etcd)_\w+/g) ?? []))
-    .filter((name) => !known.includes(name.replace(/_bucket$/, "")));
-  assert.deepEqual(missing, []);
-  const agent = scrape_configs.at(-1).static_configs[0].targets[0];
-  for (const path of ["v1/agent/self", "v1/catalog/services", "sd"])
-    assert.equal(await succeed(`curl -s -o /dev/null -w '%{http_code}' ${agent}/${path}`), "404");
+
+  test("Prometheus scrapes the services with the tag metrics, and no others", async () => {
+    const [shop, joined, run, apart, database, dead] = await freePorts(6);
+    const requests = new Set<string>();
+    await using stack = new AsyncDisposableStack();
+    for (const [name, port] of Object.entries({ shop, joined, run, apart, database })) {
+      const server = createServer(({ url, headers }, response) => {
+        requests.add(`${name} ${url} ${headers.authorization ?? "without credentials"}`);
+        response.writeHead(200, { "content-type": "text/plain", connection: "close" });
+        response.end("orders_total 1\n");
+      });
+      await once(stack.use(server).listen(port, "127.0.0.1"), "listening");
+    }
+    const others = [
+      { name: "database", port: database },
+      { name: "apart", port: database, tags: ["metrics"], meta: { metrics_port: `${apart}` } },
+      { name: "dead", port: dead, tags: ["metrics"], check: { ttl: "1h" } },
+    ];
+    await succeed(`${block("scraped").replace("8080", `${shop}`)}
+    echo '${JSON.stringify({ services: others })}' > two/etc/quorate/services/others.json`);
+    const profile = join(hosts.directory, "cluster/admin/profile.yaml");
+    const instance = { service: "joined", address: "127.0.0.1", tags: ["metrics"], ttlSeconds: 60 };
+    const app = await joinAs({ ...instance, port: joined ?? 0, profile });
+    stack.defer(() => app.close());
+    const program = new ChildProgram(`${root}node_modules/.bin/quoratectl`, [
+      ...[`--profile=${profile}`, "run", "run", `--address=127.0.0.1:${run}`, "--ttl=1m"],
+      // `cat` ends with its input, which the test's process holds.
+      ...["--tag=metrics", "--drain=0s", "--", "cat"],
+    ]);
+    stack.use(program);
+
+    await using prometheus = await Prometheus.start({
+      global: { scrape_interval: "1s" },
+      scrape_configs: [prometheusSettings("1s").scrape_configs.at(-1)],
+    });
+    const query = `curl -s ${prometheus.url}/api/v1/query -d 'query=sum by (service) (up)'`;
+    await eventually(query, (all) => {
+      const ups = [...all.matchAll(/"service":"(\w+)"},"value":\[[\d.]+,"(\d)"/g)];
+      const found = ups.map(([, service, up]) => `${service}=${up}`).sort();
+      return found.join() === "apart=1,dead=0,joined=1,run=1,shop=1";
+    });
+    assert.deepEqual([...requests].sort(), [
+      "apart /metrics without credentials",
+      "joined /metrics without credentials",
+      "run /metrics without credentials",
+      "shop /internal/metrics without credentials",
+    ]);
+    await succeed("rm two/etc/quorate/services/others.json");
+    program.signal("SIGTERM");
+    await program.end();
+  });
 });
 
 test("each user may do what its program needs, and no more", async () => {
@@ -272,6 +351,17 @@ test("certificates are renewed without a restart", async () => {
     });
   }
   await doctorFindsNothing();
+});
+
+test("members that lose their data and backups wait for a recovery", async () => {
+  const lose = async ([host, ...rest]: readonly string[]): Promise<void> => {
+    const member = await hosts.restart(`${host} quorate`, async () => {
+      await succeed(`rm -rf ${host}/var/lib/quorate ${host}/var/lib/quorate-backups`);
+      if (rest.length > 0) await lose(rest);
+    });
+    if (host === "one") await member.errorOutput(/cluster-state=existing, so no new cluster/);
+  };
+  await lose(["one", "two", "three"]);
 });
 
 test("an authority of OpenSSL signs with its key, or through the manual's command", async () => {

@@ -87,7 +87,7 @@ function settingsFileOf({ credentials }: Day, host: string): string {
 export interface PrometheusSettings {
   readonly remote_write: readonly { readonly url: string }[];
   readonly scrape_configs: readonly {
-    readonly static_configs: readonly { readonly targets: readonly string[] }[];
+    readonly static_configs?: readonly { readonly targets: readonly string[] }[];
   }[];
 }
 

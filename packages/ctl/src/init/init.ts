@@ -7,7 +7,7 @@ import { connectTo } from "../program/connection.ts";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
 import { readGlobals } from "../program/global-flags.ts";
-import { storeRecord, whyOtherStore } from "../program/init-folder.ts";
+import { whyOtherStore } from "../program/init-folder.ts";
 import { readText } from "../program/text-file.ts";
 import { applyTokens, readSecrets } from "./agent-tokens.ts";
 import { type Cluster, hostsWith, parseCluster } from "./cluster-file.ts";
@@ -19,9 +19,8 @@ import {
   records,
   type Replacement,
 } from "./replacement.ts";
-import { balancerOf } from "./settings.ts";
 import { applyUsers, awaitUsers, isRootPassword } from "./users.ts";
-import { writeFolder } from "./write-folder.ts";
+import { recordStore, writeFolder } from "./write-folder.ts";
 
 /** Flags of `quoratectl init`. */
 export interface InitFlags {
@@ -129,13 +128,8 @@ async function writeFiles(
       `A store of ${counted(members, "member")} survives ${tolerated}: use three or five.`,
     );
   }
-  const [router] = hostsWith(cluster, "router");
-  if (router && balancerOf(cluster) === undefined) {
-    output.note(
-      `Prometheus writes only to the router of "${router.name}", and stalls while that is down: ` +
-        "put two routers behind a load balancer or one DNS name, and add it to the names of both hosts.",
-    );
-  }
+  if (hostsWith(cluster, "router").length === 1)
+    output.note("While the only router is down, no samples reach the aggregators: use two.");
   for (const name of await unlistedFolders(folder, cluster)) {
     output.note(
       `"${join(folder.path, name)}" is no longer in the list: ${retirementOf(name)}, and delete the folder.`,
@@ -259,7 +253,6 @@ async function createUsers(
   const secrets = await readSecrets(folder, cluster, command);
   await using client = await connectAsRoot(context, folder);
   const present = await awaitUsers(context, client);
-  const recorded = (await folder.read(storeRecord))?.trim();
   const { header } = await client.auth.authStatus({});
   const storeId = (header?.clusterId ?? 0n).toString(16);
   const other = isAnew ? undefined : await whyOtherStore(folder.path, client, header);
@@ -271,7 +264,7 @@ async function createUsers(
     await acceptStore(client, history);
   // The Helm chart's folder has no authority, and cannot be written.
   const isRecordable = (await folder.read(records.id)) !== undefined;
-  if (isRecordable) await folder.write(storeRecord, `${storeId}\n`);
+  if (isRecordable) await recordStore(folder, cluster, storeId);
   const replacement = await readReplacement(folder);
   await folder.save();
   const tokens = await applyTokens(client, {
@@ -304,11 +297,6 @@ async function createUsers(
       ),
       ...(replacement.step === "distrust"
         ? ["The authority is replaced, and root has a new password."]
-        : []),
-      ...(isRecordable && recorded === undefined
-        ? [
-            `Members will never found another cluster once you have run "${command}" and installed them again.`,
-          ]
         : []),
       isPasswordRight
         ? `The password of root, for the console and for agents, is in "${passwordFile}". To act as root:`

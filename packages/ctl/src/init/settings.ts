@@ -23,12 +23,13 @@ export const stateDirectories = {
 /** The port of an agent's metrics. Its API stays on the loopback interface. */
 const agentMetricsPort = 8505;
 
-function hostPortOf(address: string, port: number | string): string {
+/** An address and a port, as in a URL. */
+export function hostPortOf(address: string, port: number | string): string {
   return `${isIPv6(address) ? `[${address}]` : address}:${port}`;
 }
 
 /** The URL at which others reach a port of a host. */
-function urlOf({ address, ports }: Host, port: keyof Host["ports"]): string {
+export function urlOf({ address, ports }: Host, port: keyof Host["ports"]): string {
   return `https://${hostPortOf(address, ports[port])}`;
 }
 
@@ -43,19 +44,9 @@ export function endpointsOf(cluster: Cluster): readonly string[] {
   return listenersOf(cluster, "client").map(({ url }) => url);
 }
 
-/**
- * The settings of one program. The operator removes a default by setting it to null.
- *
- * @param isFounded - Whether the cluster exists, so that members without data must not found one.
- */
-export function settingsOf(
-  cluster: Cluster,
-  host: Host,
-  role: Role,
-  isFounded = false,
-): ProgramSettings {
-  const state = role === "member" && isFounded ? { "initial-cluster-state": "existing" } : {};
-  const all = { ...defaultsOf(cluster, host, role), ...state, ...host.settings[role] };
+/** The settings of one program. The operator removes a default by setting it to null. */
+export function settingsOf(cluster: Cluster, host: Host, role: Role): ProgramSettings {
+  const all = { ...defaultsOf(cluster, host, role), ...host.settings[role] };
   return Object.fromEntries(Object.entries(all).filter(([, value]) => (value ?? null) !== null));
 }
 
@@ -121,61 +112,5 @@ function defaultsOf(cluster: Cluster, host: Host, role: Role): ProgramSettings {
     "tls-key-file": file("tls.key"),
     "sender-token-file": file("sender-tokens"),
     ...store,
-  };
-}
-
-/** The name of the routers' load balancer, which is one that they all have. */
-export function balancerOf(cluster: Cluster): string | undefined {
-  const routers = hostsWith(cluster, "router");
-  return routers[0]?.names.find((name) => {
-    return !name.startsWith("*") && routers.every(({ names }) => names.includes(name));
-  });
-}
-
-/**
- * The part of a Prometheus' configuration that scrapes the cluster, and writes to its aggregators.
- */
-export function prometheusSettingsOf(cluster: Cluster): ProgramSettings {
-  const tls_config = { ca_file: "ca.crt", cert_file: "tls.crt", key_file: "tls.key" };
-  const urlsOf = (role: "member" | "aggregator" | "router"): readonly string[] =>
-    listenersOf(cluster, role === "member" ? "client" : role).map(({ url }) => url);
-  const routers = hostsWith(cluster, "router");
-  const receivers = routers[0]
-    ? [urlOf({ ...routers[0], address: balancerOf(cluster) ?? routers[0].address }, "router")]
-    : urlsOf("aggregator");
-  const agents = hostsWith(cluster, "agent").flatMap((host) => {
-    const listened = settingsOf(cluster, host, "agent")["metrics-address"];
-    if (typeof listened !== "string") return [];
-    return listened.replace(/^(?:0\.0\.0\.0|\[::\])?:(\d+)$/, (_, port: string) =>
-      hostPortOf(host.address, port),
-    );
-  });
-  const token = cluster.tokens.includes("prometheus") && {
-    authorization: { credentials_file: "agent-token" },
-  };
-  return {
-    remote_write: receivers.map((url) => ({
-      url: `${url}/api/v1/write`,
-      authorization: { credentials_file: "token" },
-      tls_config,
-    })),
-    scrape_configs: [
-      ...(["member", "aggregator", "router"] as const).map((role) => ({
-        job_name: role === "member" ? "quorate" : `quorate-${role}`,
-        scheme: "https",
-        tls_config,
-        static_configs: [{ targets: urlsOf(role).map((url) => new URL(url).host) }],
-      })),
-      { job_name: "quorate-agent", ...token, static_configs: [{ targets: agents }] },
-      {
-        job_name: "quorate-instances",
-        metrics_path: "/metrics/instances",
-        honor_labels: true,
-        ...token,
-        // Every agent serves all instances, so a second one is only a reserve.
-        static_configs: [{ targets: agents.slice(0, 2) }],
-        relabel_configs: [{ source_labels: ["__address__"], target_label: "agent" }],
-      },
-    ],
   };
 }

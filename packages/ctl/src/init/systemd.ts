@@ -3,7 +3,8 @@
  * upgrade improves them; a drop-in gives each its settings and a system user of its own.
  */
 import { dirname } from "node:path";
-import type { ProgramSettings, Role } from "./cluster-file.ts";
+import type { Host, ProgramSettings, Role } from "./cluster-file.ts";
+import { markingStepOf, stateSetting } from "./founded.ts";
 import { settingsDirectory, stateDirectories } from "./settings.ts";
 
 /** The name of a role's unit, and of its system user. */
@@ -11,14 +12,17 @@ export function unitOf(role: Role): string {
   return role === "member" ? "quorate" : `quorate-${role}`;
 }
 
-/** The drop-in for a role's unit. */
-export function dropInOf(role: Role, settings: ProgramSettings): string {
+/** The drop-in for the unit of a host's role. */
+export function dropInOf(host: Host, role: Role, settings: ProgramSettings): string {
+  const file = `${settingsDirectory}/${role}/settings.yaml`;
+  const marksFounding = role === "member" && !(stateSetting in (host.settings.member ?? {}));
   const directories = directoriesOf(settings);
   const lines = [
     "[Service]",
     "EnvironmentFile=",
     "ExecStart=",
-    `ExecStart=${programOf(role)} --config-file ${settingsDirectory}/${role}/settings.yaml`,
+    `ExecStart=${programOf(role)} --config-file ${file}`,
+    ...(marksFounding ? [markingStepOf(file)] : []),
     `User=${unitOf(role)}`,
     `Group=${unitOf(role)}`,
     ...directories.map((path) => `ReadWritePaths=${path}`),

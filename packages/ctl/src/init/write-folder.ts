@@ -7,11 +7,13 @@ import { Failure } from "../program/failure.ts";
 import { storeRecord } from "../program/init-folder.ts";
 import { type Authority, openAuthority } from "./authority.ts";
 import type { Subject } from "./certificates.ts";
-import type { Cluster, ProgramSettings } from "./cluster-file.ts";
+import { type Cluster, hostsWith, type ProgramSettings } from "./cluster-file.ts";
 import { createSecret, type Folder } from "./folder.ts";
+import { marked } from "./founded.ts";
 import { type HostRecord, installScript } from "./install-script.ts";
+import { prometheusSettingsOf } from "./prometheus.ts";
 import { readReplacement, records } from "./replacement.ts";
-import { endpointsOf, listenersOf, prometheusSettingsOf, settingsOf } from "./settings.ts";
+import { endpointsOf, listenersOf, settingsOf } from "./settings.ts";
 import { dropInOf } from "./systemd.ts";
 import { userOf } from "./users.ts";
 
@@ -94,9 +96,10 @@ export async function writeFolder(
       if (role === "member")
         await certify(at, { ...subject, hosts: [...new Set([...hosts, ...own])] }, true);
       else if (role !== "agent") await folder.write(`${at}/sender-tokens`, `${tokens}\n`);
-      const settings = settingsOf(cluster, host, role, isFounded);
-      await folder.write(`${at}/settings.yaml`, yamlOf(settings));
-      await folder.write(`${at}/unit.conf`, heading + dropInOf(role, settings));
+      const settings = settingsOf(cluster, host, role);
+      const [text, dropIn] = [yamlOf(settings), heading + dropInOf(host, role, settings)];
+      await folder.write(`${at}/settings.yaml`, isFounded ? marked(text, dropIn) : text);
+      await folder.write(`${at}/unit.conf`, dropIn);
     }
     const { name, address, roles } = host;
     const record: HostRecord = { name, cluster: id, address, roles, members, replacement };
@@ -104,6 +107,23 @@ export async function writeFolder(
     await folder.write(`hosts/${name}/install`, installScript);
   }
   return expiresMillis;
+}
+
+/** Records that the cluster exists, and tells its members' folders so. It does not save them. */
+export async function recordStore(
+  folder: Folder,
+  cluster: Cluster,
+  storeId: string,
+): Promise<void> {
+  await folder.write(storeRecord, `${storeId}\n`);
+  for (const { name } of hostsWith(cluster, "member")) {
+    const at = `hosts/${name}/member`;
+    const [text, dropIn] = [
+      await folder.read(`${at}/settings.yaml`),
+      await folder.read(`${at}/unit.conf`),
+    ];
+    if (text !== undefined) await folder.write(`${at}/settings.yaml`, marked(text, dropIn ?? ""));
+  }
 }
 
 const heading = "# quoratectl init overwrites this file. Make changes in the list of hosts.\n";

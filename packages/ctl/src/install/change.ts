@@ -4,6 +4,7 @@ import { isDeepStrictEqual } from "node:util";
 import { parseDocument } from "yaml";
 import { z } from "zod";
 import type { ProgramSettings } from "../init/cluster-file.ts";
+import { isMarked, marked, markingStep, stateSetting } from "../init/founded.ts";
 import { certificatesIn, type Replacement } from "../init/replacement.ts";
 
 /** The files of a role by their names. Each character of a text is one byte. */
@@ -39,6 +40,13 @@ export function wantedFiles(given: Files, present: Files, step: Replacement["ste
   return wanted;
 }
 
+/** The files with the line that says that the cluster exists, if the host's settings have it. */
+export function keepingMark(given: Files, present: Files): Files {
+  const { "settings.yaml": settings = "", "unit.conf": dropIn = "" } = given;
+  if (!isMarked(present["settings.yaml"] ?? "")) return given;
+  return { ...given, "settings.yaml": marked(settings, dropIn) };
+}
+
 /** The settings among the files; none if they cannot be read. */
 export function settingsIn(files: Files): ProgramSettings {
   const document = parseDocument(files["settings.yaml"] ?? "");
@@ -52,15 +60,18 @@ export function settingsIn(files: Files): ProgramSettings {
 export function needsRestart(change: Change): boolean {
   const { present, wanted } = change;
   const lasting = (files: Files): ProgramSettings => {
-    return { ...settingsIn(files), endpoints: [], join: [], "initial-cluster-state": "" };
+    return { ...settingsIn(files), endpoints: [], join: [], [stateSetting]: "" };
   };
   const isFollowed = (name: string): boolean =>
     /^(tls|peer|ca|peer-ca|settings)\.|^sender-tokens$/.test(name);
+  const textOf = (files: Files, name: string) => files[name]?.replace(markingStep, "");
   return (
     !isDeepStrictEqual(lasting(present), lasting(wanted)) ||
     // Only a restart closes the connections that were authenticated by a former authority.
     sides.some((side) => dropsAuthority(change, side)) ||
-    Object.keys(wanted).some((name) => !isFollowed(name) && wanted[name] !== present[name])
+    Object.keys(wanted).some(
+      (name) => !isFollowed(name) && textOf(wanted, name) !== textOf(present, name),
+    )
   );
 }
 

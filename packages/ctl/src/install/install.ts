@@ -19,7 +19,14 @@ import { certificatesIn } from "../init/replacement.ts";
 import { directoriesOf, programOf, unitOf } from "../init/systemd.ts";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
-import { type Change, type Files, needsRestart, settingsIn, wantedFiles } from "./change.ts";
+import {
+  type Change,
+  type Files,
+  keepingMark,
+  needsRestart,
+  settingsIn,
+  wantedFiles,
+} from "./change.ts";
 import { isThisMachine, whyNeeded, whyShutOut } from "./guards.ts";
 
 /** Flags of `quoratectl install`. */
@@ -75,13 +82,16 @@ class Installation {
     // The settings of an agent are valid only if its directory exists.
     const services = host.roles.includes("agent") ? [this.#path("services")] : [];
     await this.#must("install", ["-d", "-m", "0755", this.#path(""), ...services]);
+    // Without this file, the settings that the host has may be those of another cluster.
+    const isInCluster = fs.existsSync(this.#path("host"));
     const changes = host.roles.map((role) => {
       const given = readFiles(join(this.#folder, role));
       const present = readFiles(this.#path(role));
       if (!("settings.yaml" in given)) throw new Error(`its folder lacks ${role}/settings.yaml`);
+      const files = isInCluster ? keepingMark(given, present) : given;
       return [
         role,
-        { present, wanted: wantedFiles(given, present, host.replacement.step) },
+        { present, wanted: wantedFiles(files, present, host.replacement.step) },
       ] as const;
     });
     for (const [role, change] of changes) await this.#check(role, change);

@@ -89,7 +89,9 @@ async function startPrometheus(day: Day): Promise<Prometheus> {
     rule_files: [join(import.meta.dirname, "../../../../deploy/alerts.yaml")],
     scrape_configs,
   });
-  const targets = scrape_configs.flatMap((job) => job.static_configs.flatMap((it) => it.targets));
+  const targets = scrape_configs
+    .flatMap((job) => job.static_configs ?? [])
+    .flatMap((it) => it.targets);
   await day.until("Prometheus to scrape all targets of init", async () => {
     const up = await seriesOf(prometheus, "up == 1");
     if (up.length !== targets.length) throw new Error(`only these are up: ${up.join("; ")}`);
