@@ -45,7 +45,7 @@ test("the client is small, has no native module, and works from ESM, CommonJS, T
       const client = connect({ endpoints: "${store.endpoints.join()}", defaultDeadlineMillis: 120_000 });
       const session = await openSession(client);
       await new Mutex("job").lock(session);
-      const app = await join({ profile: "profile.yaml", service: "cart", port: 80, calls: ["cart"], deadlineMillis: 120_000 });
+      const app = await join({ profile: "profile.yaml", service: "cart", port: 80, health: () => true, calls: ["cart"], deadlineMillis: 120_000 });
       (await app.followRules()).predict(parseMetric("up"));
       await app.withLock("greeting", () => client.put("greeting", "hello"));
       console.log((await client.get("greeting"))?.text());
@@ -93,7 +93,7 @@ test("the client is small, has no native module, and works from ESM, CommonJS, T
       await own.close();`;
   const inRunner = `
       const server = require("node:http").createServer((_, response) => response.end()).listen(0, "127.0.0.1");
-      const all = await Promise.all([{ port: 2, address: "127.0.0.1" }, { server }].map((where) => join({ profile: ".", service: "half", deadlineMillis: 120_000, ...where })));
+      const all = await Promise.all([{ port: 2, address: "127.0.0.1", health: () => true }, { server }].map((where) => join({ profile: ".", service: "half", deadlineMillis: 120_000, ...where })));
       for (const _ of all) await all[0].fetch("http://half/", { method: "POST" });
       await Promise.all(all.map((each) => each.close()));
       (globalThis.vi ?? jest).useFakeTimers();`;

@@ -239,7 +239,13 @@ test("a caller's calls are below its span, and those in the background are not",
   const span = tracer.startSpan("request");
   const led = Promise.withResolvers<void>();
   await using app = await context.with(trace.setSpan(context.active(), span), async () => {
-    const own = await all.join({ ...usual, tracer, service: "traced", port: 80 });
+    const own = await all.join({
+      ...usual,
+      tracer,
+      service: "traced",
+      port: 80,
+      health: () => true,
+    });
     await own.withLock("traced", () => undefined);
     return own;
   });
@@ -266,7 +272,13 @@ test("a service can call itself at once, and is still called while a recovered s
   await (await caller.fetch("http://self/")).text();
   caller.client.clusterChoice.doubt(true);
   await app.registration?.close();
-  await using later = await all.join({ ...usual, service: "later", port: 9, address: "127.0.0.1" });
+  await using later = await all.join({
+    ...usual,
+    service: "later",
+    port: 9,
+    address: "127.0.0.1",
+    health: () => true,
+  });
   // The catalog is current once it knows an instance that has registered afterwards.
   await caller.fetch(`http://${later.registration?.instance.service}/`).catch(() => undefined);
   assert.equal(await (await caller.fetch("http://self/")).text(), "self");

@@ -18,7 +18,7 @@ type Life = (platform: Platform, name: string) => Promise<void>;
 const signals = ["SIGTERM", "SIGKILL"] as const;
 const application = `
   const [url, profile, name] = process.argv.slice(1);
-  const app = await (await import(url)).join({ profile, service: name, port: 80, deadlineMillis: ${waitMillis} });
+  const app = await (await import(url)).join({ profile, service: name, port: 80, health: () => true, deadlineMillis: ${waitMillis} });
   const stopped = new Promise((resolve) => process.once("SIGTERM", resolve));
   await new Promise((resolve) => app.lead(name + "-leader", () => (resolve(), stopped)).catch(() => {}));
   await app.withLock(name + "-lock", () => (console.log("holding"), stopped));
