@@ -1,5 +1,5 @@
 import { once } from "node:events";
-import { isIPv6, Server } from "node:net";
+import { isIPv6 } from "node:net";
 import { hostname } from "node:os";
 import {
   callOptionNames,
@@ -11,11 +11,12 @@ import {
   tlsFailureOf,
   TransportError,
 } from "@quorate/client";
-import { Deadline, type Logger, messageOf, sleep, within } from "@quorate/platform";
+import { Deadline, type Logger, messageOf, within } from "@quorate/platform";
 import { type Registration, type RegistrationEvent, Registry } from "@quorate/recipes";
-import { firstAddress } from "@quorate/registry";
+import { firstAddress, stopMillisOf } from "@quorate/registry";
 import { Matcher, type MatcherOptions } from "@quorate/rule-store";
 import { Caller, type FetchOptions } from "./caller.ts";
+import { Listener } from "./listener.ts";
 import { AppMetrics } from "./metrics.ts";
 import {
   addressOf,
@@ -23,12 +24,22 @@ import {
   connectBy,
   type JoinOptions,
   loggerOf,
+  readEnvironment,
   type ServiceServer,
 } from "./options.ts";
 import { type LeadOptions, type LockOptions, Owners, type Work } from "./owners.ts";
+import { closeServer, endKeepAlive, isWorker } from "./server.ts";
 
-/** Options of {@link App.close}. Its `deadlineMillis` is 10,000 by default. */
+/**
+ * Options of {@link App.close}. Its `deadlineMillis` is 25,000 by default, and less under Docker and
+ * PM2, which kill a process sooner than Kubernetes does.
+ */
 export interface CloseOptions extends CallOptions {
+  /**
+   * How long the instance goes on serving after it has deregistered.
+   * @default until the calls have ceased: from 1 to 18 seconds
+   */
+  readonly drainMillis?: number;
   /**
    * The server to drain, if it did not exist yet when `join` was called. @default that of `join`
    */
@@ -37,8 +48,11 @@ export interface CloseOptions extends CallOptions {
 
 const processName = `${hostname()}:${process.pid}`;
 const defaultMillis = 10_000;
-/** The time that callers get to learn that an instance has deregistered. */
-const noticeMillis = 1_000;
+/** The part of the time to stop that `close` may take. The program needs the rest. */
+const ownShare = 5 / 6;
+/** The time that requests and the work under locks get after the drain. */
+const endMillis = 9_000;
+const maxDrainMillis = 3_600_000;
 
 /**
  * Connects to the store with the settings of the environment, and registers the service if there is
@@ -71,6 +85,7 @@ export class App implements AsyncDisposable {
   readonly #caller: Caller;
   readonly #matchers = new Set<Matcher>();
   #registration: Registration | undefined;
+  #listener: Listener | undefined;
   #closing: Promise<void> | undefined;
 
   private constructor(client: Client, options: JoinOptions, logger: Logger) {
@@ -161,12 +176,15 @@ export class App implements AsyncDisposable {
   }
 
   /**
-   * Deregisters and resigns, drains the server, stops the work under locks, and disconnects. It
-   * returns within the deadline even without a store; any remaining keys then expire with their
-   * TTL. Idempotent.
+   * Deregisters and resigns, serves until callers have noticed, closes the server, stops the work
+   * under locks, and disconnects. It returns within the deadline even without a store; any
+   * remaining keys then expire with their TTL. Idempotent.
    */
   async close(options: CloseOptions = {}): Promise<void> {
-    checkOptions("close", options, { ...callOptionNames, server: true });
+    checkOptions("close", options, { ...callOptionNames, server: true, drainMillis: true });
+    const { drainMillis = 0 } = options;
+    if (!(Number.isFinite(drainMillis) && drainMillis >= 0 && drainMillis <= maxDrainMillis))
+      throw new InvalidOptionsError([`drainMillis: expected a number from 0 to ${maxDrainMillis}`]);
     await (this.#closing ??= this.#close(options));
   }
 
@@ -197,8 +215,14 @@ export class App implements AsyncDisposable {
     });
     await Promise.all(calls.map((name) => this.#caller.keep(name, left().deadlineMillis, signal)));
     if (service === undefined) return;
-    const { id, tags = [], metadata = {}, zone, health, ttlSeconds = 10 } = this.#options;
-    const address = await this.#addressOf(left());
+    const { id, tags = [], metadata = {}, zone, ttlSeconds = 10 } = this.#options;
+    const { host, port } = await this.#addressOf(left());
+    const address = `${isIPv6(host) ? `[${host}]` : host}:${port}`;
+    const listener = (this.#listener = new Listener(this.client.runtime, {
+      ...this.#options,
+      host,
+      port,
+    }));
     const instance = {
       service,
       id:
@@ -210,18 +234,20 @@ export class App implements AsyncDisposable {
       metadata: zone === undefined ? metadata : { ...metadata, zone },
     };
     const onEvent = (event: RegistrationEvent): void => this.#report(service, event);
-    const check = async (checked: AbortSignal): Promise<void> => {
-      if ((await health?.(checked)) === false) throw new Error("The health check returned false");
-    };
-    const options = { ...left(), ttlSeconds, onEvent, ...(health && { health: check }) };
+    const health = (checked: AbortSignal): Promise<void> => listener.check(checked);
+    const options = { ...left(), ttlSeconds, onEvent, health };
     this.#registration = await new Registry(this.client).register(instance, options);
+    const checkNow = (): void => {
+      if (this.#closing === undefined) void this.#registration?.check();
+    };
+    this.#options.server?.on("close", checkNow).on("listening", checkNow);
     if (calls.includes(service)) await this.#caller.sync(left().deadlineMillis);
   }
 
   async #addressOf({
     deadlineMillis,
     signal,
-  }: CallOptions & { deadlineMillis: number }): Promise<string> {
+  }: CallOptions & { deadlineMillis: number }): Promise<{ host: string; port: number }> {
     const { server } = this.#options;
     if (server?.listening === false)
       await within(this.client.runtime.timers, deadlineMillis, once(server, "listening"), signal);
@@ -235,7 +261,7 @@ export class App implements AsyncDisposable {
       throw new InvalidOptionsError([
         `address: found ${JSON.stringify(host)}, expected a host without a port`,
       ]);
-    return `${isIPv6(host) ? `[${host}]` : host}:${port}`;
+    return { host, port };
   }
 
   #report(service: string, { state, cause }: RegistrationEvent): void {
@@ -248,53 +274,45 @@ export class App implements AsyncDisposable {
   }
 
   /**
-   * Each call to the store may use a quarter of the deadline, and the server may drain for three
-   * quarters.
+   * Each call to the store may use a quarter of the deadline. Of the time that is left after the drain,
+   * requests may use three quarters, and the work under locks has the rest.
    */
   async #close(options: CloseOptions): Promise<void> {
-    const { deadlineMillis = defaultMillis, signal, server = this.#options.server } = options;
-    const { timers } = this.client.runtime;
-    using deadline = new Deadline(timers, deadlineMillis);
-    using drainDeadline = new Deadline(timers, 0.75 * deadlineMillis);
-    const over = AbortSignal.any([deadline.signal, signal].filter((each) => each !== undefined));
-    const drained = AbortSignal.any(
-      [drainDeadline.signal, signal].filter((each) => each !== undefined),
-    );
-    const limits = { deadlineMillis: deadlineMillis / 4, signal: over };
+    const { drainMillis, signal, server = this.#options.server } = options;
+    const { runtime } = this.client;
+    const stopMillis = options.deadlineMillis ?? stopMillisOf(readEnvironment());
+    const {
+      deadlineMillis = drainMillis === undefined ? ownShare * stopMillis : drainMillis + endMillis,
+    } = options;
+    const untilMillis = runtime.clock.monotonicMillis() + deadlineMillis;
+    using deadlines = new DisposableStack();
+    const after = (millis: number): AbortSignal => {
+      const own = deadlines.use(new Deadline(runtime.timers, millis)).signal;
+      return signal === undefined ? own : AbortSignal.any([own, signal]);
+    };
+    const storeMillis = (options.deadlineMillis ?? Math.min(deadlineMillis, endMillis)) / 4;
+    const limits = { deadlineMillis: storeMillis, signal: after(deadlineMillis) };
     this.#owners.resign();
-    // Callers then close their connections themselves, and none sends a request on one that the
-    // server closes.
-    server?.prependListener("request", (_request, response: object) =>
-      Reflect.set(response, "shouldKeepAlive", false),
+    if (server !== undefined) endKeepAlive(server);
+    await this.#listener?.drain({
+      leave: async () => await this.#registration?.close(limits),
+      stopMillis,
+      fixedMillis: drainMillis,
+      signal: after(deadlineMillis - storeMillis),
+    });
+    const leftMillis = Math.min(
+      Math.max(1, untilMillis - runtime.clock.monotonicMillis()),
+      options.deadlineMillis ?? endMillis,
     );
-    if (this.#registration !== undefined) {
-      await this.#registration.close(limits);
-      await sleep(timers, Math.min(noticeMillis, limits.deadlineMillis), over);
-    }
-    if (server !== undefined) await this.#drain(server, deadlineMillis / 2, drained);
-    await this.#owners.close(limits);
-    this.#disconnect();
-  }
-
-  /**
-   * A worker's address stays in use, so a caller may be sending a request on any of its idle
-   * connections. Those are left to end by their next response or their keep-alive timeout; the
-   * `close` of HTTP would cut them.
-   */
-  async #drain(server: ServiceServer, idleMillis: number, signal: AbortSignal): Promise<void> {
-    const { timers } = this.client.runtime;
-    if (await isWorker()) {
-      const unused = new Promise((resolve) => Server.prototype.close.call(server, resolve));
-      await within(timers, idleMillis, unused, signal);
-    }
-    const closed = new Promise<true>((resolve) => server.close(() => resolve(true)));
-    // Node keeps a connection open after its in-flight response has finished.
-    while (!(await within(timers, 50, closed, signal))) {
-      server.closeIdleConnections?.();
-      if (!signal.aborted) continue;
+    const over = after(leftMillis);
+    const cutOff = after(0.75 * leftMillis);
+    if (
+      server !== undefined &&
+      !(await closeServer(server, runtime.timers, leftMillis / 2, cutOff))
+    )
       this.#logger.warn("Requests have not finished in time, and are cut off");
-      return server.closeAllConnections?.();
-    }
+    await this.#owners.close({ ...limits, signal: over });
+    this.#disconnect();
   }
 
   #disconnect(): void {
@@ -302,13 +320,6 @@ export class App implements AsyncDisposable {
     for (const matcher of this.#matchers) matcher.close();
     if (this.#options.client === undefined) this.client.close();
   }
-}
-
-/**
- * The workers of `node:cluster`, and so those of PM2, share a port. Each is an instance of its own.
- */
-async function isWorker(): Promise<boolean> {
-  return process.send !== undefined && (await import("node:cluster")).default.isWorker;
 }
 
 /** Names the settings that decide where and how the client connects. */

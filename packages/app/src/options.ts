@@ -35,9 +35,15 @@ export interface JoinOptions extends CallOptions {
    * The name to register under. It needs `port` or `server`. @default none: nothing is registered
    */
   readonly service?: string;
-  /** The port at which others reach the service. @default that of `server` */
+  /**
+   * The port at which others reach the service. Without `server` and `health`, the instance is
+   * healthy while something listens on it. @default that of `server`
+   */
   readonly port?: number;
-  /** The service's server, which `close` drains and then closes. @default none */
+  /**
+   * The service's server. The instance is healthy only while it listens, and `close` closes it.
+   * @default none
+   */
   readonly server?: ServiceServer;
   /**
    * The host at which others reach the service.
@@ -237,7 +243,7 @@ export function loggerOf({ logger = console }: JoinOptions): Logger {
 }
 
 /** Environment files leave white space around values. */
-function readEnvironment(): Environment {
+export function readEnvironment(): Environment {
   // oxlint-disable-next-line node/no-process-env -- A library has no main file that could pass it in.
   const all = Object.entries(process.env);
   return Object.fromEntries(

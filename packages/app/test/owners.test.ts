@@ -118,7 +118,7 @@ test("work that has lost its lock is told, fails, and never overlaps with the ne
 
 test("a wait that ends says who has the lock, or that the store is away; ifFree does not wait", async () => {
   const { store, pass, open, keys, warnings } = start();
-  const one = await open({ service: "cart", id: "1", port: 80 });
+  const one = await open({ service: "cart", id: "1", port: 80, health: () => true });
   const other = await open();
   const mayEnd = Promise.withResolvers<void>();
   const held = one.withLock("invoices", () => mayEnd.promise, { ifFree: true });
@@ -243,13 +243,13 @@ test("an instance that starts unready is registered only once it is healthy", as
 
 test("closing deregisters and resigns first, and waits for work under locks", async () => {
   const { pass, open, keys } = start();
-  const app = await open({ service: "cart", port: 80, address: "::1" });
+  const app = await open({ service: "cart", port: 80, address: "::1", health: () => true });
   const mayEnd = Promise.withResolvers<void>();
   assert.equal(app.registration?.instance.address, "[::1]:80");
   void app.lead("reporter", () => undefined);
   const work = app.withLock("invoices", ({ signal }) => mayEnd.promise.then(() => signal.aborted));
   await pass(100);
-  const closed = app.close();
+  const closed = app.close({ drainMillis: 1_000 });
   await pass(3_000);
   assert.deepEqual(keys(), ["invoices"]);
   mayEnd.resolve();

@@ -59,6 +59,8 @@ export { updateRegistryCopies } from "./registry-copies.ts";
 export { CatalogKeys, defaultCatalogRoot, findProblem, unescape } from "./rows.ts";
 export { concealedOf, type ConcealedProbe, publicDetailsOf } from "./secrets/concealed-probe.ts";
 export { takesMaintenance, takesWeights } from "./self-registered.ts";
+export { Calls, drain, type DrainOptions, stopMillisOf } from "./serving/drain.ts";
+export { PortWatch, probePort } from "./serving/port.ts";
 export { hasResult, nodeItself, ownerIdOf } from "./states.ts";
 export { removeLeftOver, setOwnMaintenance, setOwnWeights } from "./steering.ts";
 export {

@@ -8,7 +8,8 @@ export const runCommand: Command<Context> = command({
   summary: "start a program, and keep it registered as a service, with its health",
   operands: "SERVICE COMMAND...",
   details:
-    "Write -- before COMMAND. Without a check, the program is healthy while it runs. No agent is needed.\n" +
+    "Write -- before COMMAND. Without a check, the program is healthy while it listens on its port,\n" +
+    "or, if it has none, while it runs. No agent is needed.\n" +
     "SIGINT, SIGTERM and SIGQUIT first deregister it, and reach it after --drain; SIGHUP, SIGUSR1,\n" +
     "SIGUSR2 and SIGWINCH reach it at once. The exit code is the program's.",
   examples: [
@@ -29,9 +30,8 @@ export const runCommand: Command<Context> = command({
       help: "how long the instance stays registered if this command is killed",
     }),
     drain: duration({
-      default: "1s",
       range: ["0s", "1h"],
-      help: "delay between deregistering the program and stopping it",
+      help: "delay between deregistering the program and stopping it (default: until its calls have ceased, from 1s to 18s)",
     }),
     grace: duration({
       default: "30s",

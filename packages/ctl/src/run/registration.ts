@@ -16,10 +16,18 @@ import {
   HistoryRecorder,
   type Instance as View,
   parseForeignRow,
+  probePort,
   runProbe,
   type Status,
   Thresholds,
 } from "@quorate/registry";
+
+/** The check of a program that has a port, and for which the user has chosen none. */
+interface PortProbe {
+  readonly kind: "port";
+  readonly host: string;
+  readonly port: number;
+}
 
 /** Options of a {@link Registration}. */
 export interface RegistrationOptions {
@@ -27,7 +35,7 @@ export interface RegistrationOptions {
   /** The prefix of `registry/` and `history/`. */
   readonly prefix: string;
   /** The health check. Without one, the program is healthy until {@link Registration.end}. */
-  readonly probe: ActiveProbe | undefined;
+  readonly probe: ActiveProbe | PortProbe | undefined;
   readonly intervalMillis: number;
   readonly timeoutMillis: number;
   /** Number of consecutive failed probes after which the instance is critical. */
@@ -82,7 +90,7 @@ export class Registration {
     await this.#history.close();
   }
 
-  async #check(probe: ActiveProbe): Promise<void> {
+  async #check(probe: ActiveProbe | PortProbe): Promise<void> {
     const { intervalMillis, timeoutMillis, failures } = this.#options;
     const { timers } = this.#client.runtime;
     const { signal } = this.#ended;
@@ -93,7 +101,10 @@ export class Registration {
     let waitMillis = Math.min(startupMillis, intervalMillis);
     while (await sleep(timers, waitMillis, signal)) {
       using deadline = new Deadline(timers, timeoutMillis);
-      const result = await runProbe(probe, targets, AbortSignal.any([deadline.signal, signal]));
+      const result =
+        probe.kind === "port"
+          ? await probePort(probe.host, probe.port)
+          : await runProbe(probe, targets, AbortSignal.any([deadline.signal, signal]));
       if (signal.aborted) return;
       const before = status;
       status = thresholds.add(result.status, before);

@@ -6,20 +6,20 @@ import {
   instanceProblems,
   op,
 } from "@quorate/client";
-import { onAbort, sleep } from "@quorate/platform";
+import { onAbort } from "@quorate/platform";
 import { CommandLineError } from "@quorate/program";
-import { firstAddress } from "@quorate/registry";
+import { Calls, drain, firstAddress, PortWatch, stopMillisOf } from "@quorate/registry";
 import { runChild } from "../program/child.ts";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
-import { describeInstance } from "../services/described-instance.ts";
+import { type DescribedInstance, describeInstance } from "../services/described-instance.ts";
 import type { InstanceFlags } from "../services/flags.ts";
 import { Registration } from "./registration.ts";
 
 /** Flags of `quoratectl run`. Times are in milliseconds. */
 export interface RunFlags extends InstanceFlags {
   readonly ttl: number;
-  readonly drain: number;
+  readonly drain: number | undefined;
   readonly grace: number;
   readonly prefix: string;
 }
@@ -39,7 +39,7 @@ export async function run(
       "expected SERVICE, then -- and the command: run web --port 80 -- nginx",
     ]);
   const described = describeInstance(service, flags, firstAddress());
-  const { id, hostPort, meta, probe } = described;
+  const { id, host, port, hostPort, meta, probe } = described;
   const { tag: tags, weight } = flags;
   const instance: Instance = { service, id, address: hostPort, metadata: meta, tags, weight };
   const problems = instanceProblems(instance);
@@ -49,14 +49,14 @@ export async function run(
   const registration = new Registration(client, {
     instance,
     prefix: flags.prefix,
-    probe,
+    probe: probe ?? (port === 0 ? undefined : { kind: "port", host, port }),
     intervalMillis: flags.interval,
     timeoutMillis: flags.timeout,
     failures: flags.failures,
     ttlSeconds: Math.ceil(flags.ttl / 1_000),
     note: (sentence) => context.output.note(sentence),
   });
-  const code = await supervise(context, flags, command, registration);
+  const code = await supervise(context, flags, command, registration, described);
   if (code !== 0) throw new Failure(code, `The command ended with ${code}`);
 }
 
@@ -86,24 +86,29 @@ async function supervise(
   flags: RunFlags,
   command: readonly string[],
   registration: Registration,
+  { host, port }: DescribedInstance,
 ): Promise<number> {
-  const { timers } = (await context.client()).runtime;
+  const { runtime } = await context.client();
+  const calls = new Calls(runtime.clock.monotonicMillis());
+  using watch = port === 0 ? undefined : new PortWatch(host, port, runtime.clock);
   const stop = new AbortController();
   const ended = new AbortController();
   let send: ((name: NodeJS.Signals) => void) | undefined;
   let received: NodeJS.Signals | undefined;
   const pass = (name: NodeJS.Signals): void => send?.(name);
-  const drain = async (): Promise<void> => {
-    await registration.end();
-    await sleep(timers, flags.drain, ended.signal);
-    stop.abort();
-  };
   const beginStop = (name: NodeJS.Signals): void => {
     // A repeated signal is forwarded only after the drain, because npx sends Ctrl-C twice.
     if (stop.signal.aborted) return pass(name);
     if (received !== undefined) return;
     received = name;
-    void drain();
+    void drain(runtime, {
+      leave: () => registration.end(),
+      calls,
+      look: watch && (() => watch.look(calls)),
+      stopMillis: stopMillisOf(context.environment),
+      fixedMillis: flags.drain,
+      signal: ended.signal,
+    }).finally(() => stop.abort());
   };
   for (const name of stoppingSignals) process.on(name, beginStop);
   for (const name of passedSignals) process.on(name, pass);

@@ -8,6 +8,7 @@ import { after, before, test } from "node:test";
 import { type Client, connect } from "@quorate/client";
 import { ChildProgram } from "../../../../test/support/child-program.ts";
 import { until } from "../../../../test/support/deadline.ts";
+import { unboundPort } from "../../../../test/support/free-port.ts";
 import {
   type MemberInProcess,
   startMemberInProcess,
@@ -70,6 +71,21 @@ test("a program is registered while its check passes, and out of service before 
   assert.equal(await client.get(key), undefined);
   program.signal("SIGTERM");
   assert.equal((await program.end()).code, 7);
+});
+
+test("a program without a check is registered while its port is open", async () => {
+  const port = await unboundPort();
+  await using program = run(
+    `plain --port=${port} --interval=20ms --drain=0s --ttl=1m`,
+    "exec sleep 600",
+  );
+  await program.errorOutput(/is not healthy yet: Nothing listens on port/);
+  const server = createServer().listen(port, "127.0.0.1").unref();
+  await program.errorOutput(/is registered/);
+  server.close();
+  await program.errorOutput(/is not healthy: Nothing listens.*\n.*is listed as critical/);
+  program.signal("SIGTERM");
+  assert.equal((await program.end()).code, 143);
 });
 
 test("a new output is stored within a minute, however long the check has failed", async (t) => {
