@@ -56,7 +56,7 @@ jobs:
         with:
           go-version-file: test/scenarios/bad-day/go/go.mod
           cache-dependency-path: test/scenarios/bad-day/go/go.sum
-      - run: sudo apt-get update && sudo apt-get install --yes strace iproute2 prometheus faketime victoria-metrics
+      - run: sudo apt-get update && sudo apt-get install --yes strace iproute2 prometheus faketime victoria-metrics haproxy
       - name: Build vmagent, which judges the import of its rules, and a VictoriaMetrics that counts queries
         if: matrix.command == 'npm test -- nightly'
         env:
