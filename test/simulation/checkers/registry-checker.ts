@@ -96,8 +96,9 @@ function checkLast({ name, last, events }: RegistryObserver, coverage: Coverage)
 function instancesAt(view: TruthView, prefix: string, revision: number): readonly SeenInstance[] {
   const instances: SeenInstance[] = [];
   for (const [key, { value, lease }] of view.pairsAt(prefix, revision)) {
-    // The workload writes rows with an address, and plain text that is no row.
-    const [, address] = /"address":"([^"]+)"/.exec(Buffer.from(value).toString()) ?? [];
+    // The workload writes rows with an address, and plain text that is no row. A witness has its
+    // address further inside, and is no instance.
+    const [, address] = /^{"address":"([^"]+)"/.exec(Buffer.from(value).toString()) ?? [];
     if (address !== undefined) instances.push({ key, address, leaseId: lease });
   }
   return instances;
