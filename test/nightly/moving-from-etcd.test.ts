@@ -337,12 +337,21 @@ async function runEtcd(places: readonly [Place, ...Place[]], model: Model, file:
   );
   const rows = (await client.getAll({ prefix: "" })).kvs.filter(({ lease }) => lease !== 0n);
   assert.equal(rows.length, registrations.length);
-  for (const row of rows) model.note(row.modRevision, row.keyText(), row.text(), row.lease);
+  for (const row of rows) noteRegistration(model, row, row.text());
   const leases = rows.map(({ lease }) => lease);
   await compare(place, model, leases);
   await pipeline(client.snapshot(), createWriteStream(file));
   await etcd.kill();
   return { registry, registrations, leases };
+}
+
+/** A registration writes its row together with the witness of its service. */
+function noteRegistration(model: Model, row: KeyValue, value: string | undefined): void {
+  const id = row.keyText().split("/").at(-1);
+  const { address, metadata, tags } = Object(row.json());
+  const witness = JSON.stringify({ id, unavailable: { address, metadata, tags } });
+  model.note(row.modRevision, row.keyText(), value, row.lease);
+  model.note(row.modRevision, "/quorate/registry/web/", witness);
 }
 
 /**
@@ -352,11 +361,11 @@ async function runEtcd(places: readonly [Place, ...Place[]], model: Model, file:
 async function noteNewLeases(client: Client, model: Model, leases: bigint[]): Promise<void> {
   const prefix = "/quorate/registry/";
   const rows = await until(waitMillis, "new leases", async () => {
-    const { kvs } = await client.getAll({ prefix });
+    const kvs = (await client.getAll({ prefix })).kvs.filter(({ lease }) => lease !== 0n);
     return kvs.some(({ lease }) => leases.includes(lease)) ? undefined : kvs;
   });
   for (const row of rows) {
-    model.note(row.modRevision, row.keyText(), model.firstValueOf(row.keyText()), row.lease);
+    noteRegistration(model, row, model.firstValueOf(row.keyText()));
     leases.push(row.lease);
   }
 }

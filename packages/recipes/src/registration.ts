@@ -40,7 +40,6 @@ import {
 } from "@quorate/client";
 import { Backoff, inBackground, messageOf, onAbort, sleep, within } from "@quorate/platform";
 
-import { deregister, parseRow, witnessKeyOf } from "./deregister.ts";
 import {
   InstanceConflictError,
   InvalidInstanceError,
@@ -52,6 +51,7 @@ import { toInstance, type InstanceInit } from "./instance.ts";
 import { LeaseIdRange } from "./lease-id-range.ts";
 import { Session } from "./session.ts";
 import { isAborted, untilAvailable } from "./signals.ts";
+import { handOver, parseRow, witnessKeyOf } from "./witness.ts";
 
 /** The state of a registration. */
 export type RegistrationState = "registering" | "registered" | "withdrawn" | "displaced" | "closed";
@@ -318,7 +318,7 @@ export class Registration implements AsyncDisposable {
     const remove = async (): Promise<boolean> => {
       for (;;)
         try {
-          return await deregister(this.#client, this.key, this.#leaseIds, limits);
+          return await this.#handOver(true, limits);
         } catch (error) {
           const isTransient = error instanceof EtcdError && error.isTransient;
           if (!isTransient || limits().deadlineMillis === 1 || isAborted(options.signal))
@@ -510,9 +510,19 @@ export class Registration implements AsyncDisposable {
    * @returns A revision from which to watch the row.
    */
   #write(session: Session): Promise<number> {
-    const write = this.#lastWrite.then(() => this.#compareAndSet(session));
+    const write = this.#lastWrite.then(async () => {
+      const revision = await this.#compareAndSet(session);
+      // The crash of an instance that is still in service matters more than ours.
+      if (this.isInMaintenance)
+        await this.#handOver(false, () => ({ signal: this.#closed.signal }));
+      return revision;
+    });
     this.#lastWrite = write.catch(() => undefined);
     return write;
+  }
+
+  #handOver(isLeaving: boolean, limits: () => CallOptions): Promise<boolean> {
+    return handOver(this.#client, { key: this.key, leaseIds: this.#leaseIds, isLeaving }, limits);
   }
 
   /** @param limits - Returns the deadline of the next call. */

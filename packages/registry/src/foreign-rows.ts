@@ -129,7 +129,7 @@ export function parseForeignRow({ format, prefix }: ForeignSource, kv: KeyValue)
 
 const crashed: CheckState = {
   ...noResult,
-  output: "It has ended without deregistering, and its service has no other instance",
+  output: "It has ended without deregistering, and no other instance is in service",
 };
 
 function readRegistryRow(kv: KeyValue, prefix: string): Found {

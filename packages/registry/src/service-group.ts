@@ -43,10 +43,15 @@ export class ServiceGroup {
     if (this.#view !== undefined) return this.#view;
     const all = [...this.#instances.values()];
     const running = all.filter(({ origin }) => origin?.kind !== "witness");
-    // A witness shows a crash only if no instance is left.
-    const instances = (running.length > 0 ? running : all).sort(
-      (a, b) => compare(a.node.name, b.node.name) || compare(a.definition.id, b.definition.id),
-    );
+    // A witness shows a crash only if no instance is left, apart from others in maintenance.
+    const isShown = ({ origin, definition: { id } }: Instance): boolean =>
+      origin?.kind !== "witness" ||
+      running.every((each) => isInMaintenance(each) && each.definition.id !== id);
+    const instances = all
+      .filter(isShown)
+      .sort(
+        (a, b) => compare(a.node.name, b.node.name) || compare(a.definition.id, b.definition.id),
+      );
     const kept = new Set(
       this.#isProtecting() ? instances.filter(({ key }) => this.#failedMillis.has(key)) : [],
     );

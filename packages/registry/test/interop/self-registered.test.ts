@@ -107,6 +107,15 @@ test("a crash shows only while no instance is left, and leaves one row", options
   await survivor.abandon({});
   await show("d on h critical");
 
+  const [serving, resting] = [await register("o"), await register("p")];
+  await ok("services maintenance on p --reason upgrade");
+  const witness = async () => (await client.get("/quorate/registry/dies/"))?.text().slice(0, 9);
+  await becomes('{"id":"o"', witness);
+  await show("o on h passing", "p on h maintenance");
+  await serving.abandon({});
+  await show("o on h critical", "p on h maintenance");
+  await resting.close();
+
   const all = await Promise.all([..."ghijklmn"].map((id) => register(id)));
   await Promise.all(all.map((each) => each.close()));
   assert.equal(await rows(), 0);
