@@ -15,7 +15,14 @@ import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { after, test } from "node:test";
 import { PermissionType } from "@quorate/api";
-import { connect, EtcdError, op, type Client, type ClientOptions } from "@quorate/client";
+import {
+  connect,
+  EtcdError,
+  op,
+  type Client,
+  type ClientOptions,
+  type KeyValue,
+} from "@quorate/client";
 import { Registry } from "@quorate/recipes";
 import { buildEtcd } from "../../.scripts/etcd.ts";
 import { issue, save, type Issued } from "../support/certificates.ts";
