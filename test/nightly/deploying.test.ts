@@ -47,7 +47,7 @@ setTimeout(() => server.listen(port, "127.0.0.1"), 1000);
 const app = await join({ service: "cart", server, tags: ${JSON.stringify(tags)} });
 process.once("SIGTERM", () => app.close().then(() => process.exit()));`;
 
-/** It does not handle SIGTERM, so it dies at once. */
+/** A server that does not handle SIGTERM, and so dies at once. */
 const pythonProgram = `
 import http.server, sys, time
 port = sys.argv[1]

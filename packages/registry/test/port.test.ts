@@ -11,7 +11,7 @@ import { Calls } from "../src/serving/drain.ts";
 import { PortWatch, probePort } from "../src/serving/port.ts";
 
 const clock = new NodeClock();
-/** It reaches this host, and unlike loopback it is tried in a container too. */
+/** An address of this host that, unlike loopback, is tried in a container too. */
 const host = "0.0.0.0";
 
 test("probePort passes for TCP and UDP, without a connection, and fails when they close", async () => {

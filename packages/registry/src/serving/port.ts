@@ -13,7 +13,7 @@ interface SocketRow {
   readonly port: number;
   readonly peerPort: number;
   readonly state: string;
-  /** For how long the connection has been closed; 0 while it is open. */
+  /** The time since the connection was closed; 0 while it is open. */
   readonly closedMillis: number;
 }
 
