@@ -18,7 +18,6 @@ export {
 export {
   type AgentProbe,
   type CheckDefinition,
-  type CheckState,
   type Locality,
   type Maintenance,
   maxCheckMillis,

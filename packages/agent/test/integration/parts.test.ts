@@ -62,7 +62,7 @@ test("an agent that holds parts of the catalog", async (t) => {
         assert.equal(status, 200);
         await shows("/v1/health/service/cart?passing", enable ? /^\[\]$/ : /"Node":"c"/);
         const state = enable ? "withdrawn" : "registered";
-        await until(120_000, state, () => own.state === state || undefined);
+        await until(120_000, state, async () => own.state === state || undefined);
       }
     await own.update({ address: "127.0.1.9:80" });
     const passing = async () => (await fetch(`${deputies[0]?.url}/v1/health/state/passing`)).text();
