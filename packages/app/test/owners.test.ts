@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { test } from "node:test";
-import { type App, join, type Owned, type Work } from "@quorate/app";
+import { type App, join, type Owned, type Work, Registry as Services } from "@quorate/app";
 import { connect } from "@quorate/client";
 import {
   SeededRandom,
@@ -29,7 +29,11 @@ function start() {
     return await joined;
   };
   const keys = () => [...store.copy().pairs.keys()].map((key) => key.replace(/\/[^/]*$/, ""));
-  return { store, pass, open, warnings, keys };
+  const offered = async ({ client }: App): Promise<number> => {
+    const [{ instances }] = await Promise.all([new Services(client).resolve("cart"), pass(100)]);
+    return instances.length;
+  };
+  return { store, pass, open, warnings, keys, offered };
 }
 
 test("after an outage one candidate leads within five seconds, and the former has been told", async () => {
@@ -228,17 +232,18 @@ test("a deadline limits only the wait for a lock, and a signal also stops the wo
   await work;
 });
 
-test("an instance that starts unready is registered only once it is healthy", async () => {
-  const { store, pass, open, keys } = start();
+test("an instance that starts unready is offered only once it is healthy", async () => {
+  const { store, pass, open, offered } = start();
   let isWell = false;
   let revisions = 0;
   store.onRevision = () => (revisions += 1);
-  await open({ service: "cart", port: 80, health: () => isWell });
+  const app = await open({ service: "cart", port: 80, health: () => isWell });
   await pass(5_000);
-  assert.equal(revisions, 0);
+  assert.equal(revisions, 1, "it is listed as critical, once");
+  assert.equal(await offered(app), 0);
   isWell = true;
   await pass(500);
-  assert.equal(keys().length, 1);
+  assert.equal(await offered(app), 1);
 });
 
 test("closing deregisters and resigns first, and waits for work under locks", async () => {
@@ -277,12 +282,16 @@ test("closing keeps its deadline without a store, and with work that does not st
 });
 
 test("a health check that returns false withdraws the instance, and a nested lock is reported", async () => {
-  const { pass, open, keys, warnings } = start();
+  const { pass, open, keys, warnings, offered } = start();
   let isWell = false;
   const app = await open({ service: "cart", port: 80, health: () => isWell });
   void app.withLock("a", () => app.withLock("a", () => undefined));
   await pass(11_000);
-  assert.deepEqual(keys(), ["a", "a"]);
+  assert.deepEqual(
+    keys().filter((key) => key !== "/quorate/registry/cart"),
+    ["a", "a"],
+  );
+  assert.equal(await offered(app), 0);
   isWell = true;
   await pass(4_000);
   assert.match(
