@@ -44,7 +44,7 @@ const promises: readonly string[] = [
  */
 const beyondSeeds: readonly string[] = [
   ...["H7", "H10", "H11"],
-  ...["K5", "K6", "K7", "M5", "M6", "M9", "R3", "V3", "V4"],
+  ...["K5", "K6", "K7", "K11", "M5", "M6", "M9", "R3", "V3", "V4"],
 ];
 
 /** What is counted together. */
