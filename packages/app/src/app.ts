@@ -16,7 +16,7 @@ import { type Registration, type RegistrationEvent, Registry } from "@quorate/re
 import { firstAddress, stopMillisOf } from "@quorate/registry";
 import { Matcher, type MatcherOptions } from "@quorate/rule-store";
 import { Caller, type FetchOptions } from "./caller.ts";
-import { Listener } from "./listener.ts";
+import { Listener, NotListeningError } from "./listener.ts";
 import { AppMetrics } from "./metrics.ts";
 import {
   addressOf,
@@ -86,6 +86,7 @@ export class App implements AsyncDisposable {
   readonly #matchers = new Set<Matcher>();
   #registration: Registration | undefined;
   #listener: Listener | undefined;
+  #hasWarned = false;
   #closing: Promise<void> | undefined;
 
   private constructor(client: Client, options: JoinOptions, logger: Logger) {
@@ -266,10 +267,13 @@ export class App implements AsyncDisposable {
 
   #report(service: string, { state, cause }: RegistrationEvent): void {
     this.#metrics.set("quorate_client_registered", { service }, Number(state === "registered"));
+    // A framework such as NestJS joins first, and listens later.
+    if (cause instanceof NotListeningError && this.#registration === undefined) return;
     if (cause !== undefined) {
+      this.#hasWarned = true;
       const fields = { service, state, reason: messageOf(cause) };
       this.#logger.warn("The instance is not registered", fields);
-    } else if (state === "registered" && this.#registration !== undefined)
+    } else if (state === "registered" && this.#hasWarned)
       this.#logger.warn("The instance is registered now", { service });
   }
 

@@ -14,6 +14,9 @@ interface Time {
   readonly timers: Timers;
 }
 
+/** The failure of a health check because nothing listens on the service's port. */
+export class NotListeningError extends Error {}
+
 /** Where a service listens: whether it can take calls, and whether it still gets any. */
 export class Listener {
   readonly #time: Time;
@@ -37,7 +40,7 @@ export class Listener {
     if (server?.listening === false) throw new Error("The server does not listen");
     if (server === undefined && health === undefined) {
       const { status, output } = await probePort(host, port);
-      if (status === "critical") throw new Error(output);
+      if (status === "critical") throw new NotListeningError(output);
     }
     if ((await health?.(signal)) === false) throw new Error("The health check returned false");
   }

@@ -40,12 +40,23 @@ describe("an instance", () => {
   test("with only a port is offered while something listens on it", async () => {
     const port = await unboundPort();
     // This address reaches this host, and unlike loopback it is tried in a container too.
-    const app = await open({ service: "later", address: "0.0.0.0", port, ttlSeconds: 3 });
+    const warnings: string[] = [];
+    const logger = { warn: (message: string) => void warnings.push(message) };
+    const app = await open({ service: "later", address: "0.0.0.0", port, ttlSeconds: 3, logger });
     assert.equal(await isOffered(app), false);
     const server = createServer().listen(port, "127.0.0.1");
     await untilOffered(app, true);
+    await until(
+      60_000,
+      "its state",
+      async () => app.registration?.state === "registered" || undefined,
+    );
+    assert.deepEqual(warnings, [], "a start is no problem");
     server.close();
     await untilOffered(app, false);
+    await until(60_000, "a warning", async () =>
+      warnings.find((each) => /not registered/.test(each)),
+    );
     await app.close({ drainMillis: 0 });
   });
 
