@@ -89,9 +89,9 @@ export function formatInstance(instance: Instance, state: InstanceState = {}): s
   return formatBody({ ...descriptionOf(instance), check: state.check }, state.steering);
 }
 
-/** The value of a witness that describes this instance. */
-export function formatWitness(instance: Instance): string {
-  return JSON.stringify({ id: instance.id, unavailable: descriptionOf(instance) });
+/** The value of a witness that describes this instance. Its `check` says how the instance crashed. */
+export function formatWitness(instance: Instance, check?: InstanceState["check"]): string {
+  return JSON.stringify({ id: instance.id, unavailable: { ...descriptionOf(instance), check } });
 }
 
 /** The value of a valid row with other steering. Its other fields stay, also unknown ones. */

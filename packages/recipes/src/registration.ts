@@ -274,7 +274,7 @@ export class Registration implements AsyncDisposable {
    */
   async close(options: CallOptions = {}): Promise<void> {
     checkOptions(`deregister "${this.key}"`, options, callOptionNames);
-    await (this.#closing ??= this.#close(options, true));
+    await (this.#closing ??= this.#close(options, undefined));
   }
 
   /** Runs the health check now, without waiting for its interval. @internal */
@@ -283,9 +283,14 @@ export class Registration implements AsyncDisposable {
     await this.report(resultOf(failure), failure);
   }
 
-  /** Closes the registration of a program that has crashed, so that the crash shows. @internal */
-  async abandon(options: CallOptions): Promise<void> {
-    await (this.#closing ??= this.#close(options, false));
+  /**
+   * Closes the registration of a program that has crashed, so that the crash shows.
+   *
+   * @param crash - A sentence that says how the program has ended.
+   * @internal
+   */
+  async abandon(crash: string, options: CallOptions): Promise<void> {
+    await (this.#closing ??= this.#close(options, crash));
   }
 
   /** Calls {@link Registration.close}. */
@@ -293,7 +298,7 @@ export class Registration implements AsyncDisposable {
     await this.close();
   }
 
-  async #close(options: CallOptions, isClean: boolean): Promise<void> {
+  async #close(options: CallOptions, crash: string | undefined): Promise<void> {
     this.#closed.abort();
     const { timers, logger } = this.#client.runtime;
     const { deadlineMillis = Infinity, signal } = options;
@@ -301,7 +306,7 @@ export class Registration implements AsyncDisposable {
     const stopped = within(timers, Math.min(deadlineMillis, 2 ** 31 - 1), this.#loops, signal);
     if (this.#state !== "displaced") this.#enter("closed", undefined);
     this.#lost.abort();
-    const revoked = this.#leave(options, isClean).catch((error: unknown) => {
+    const revoked = this.#leave(options, crash).catch((error: unknown) => {
       logger?.warn("Cannot deregister just now", { key: this.key, error: messageOf(error) });
     });
     await Promise.all([stopped, revoked]);
@@ -309,7 +314,7 @@ export class Registration implements AsyncDisposable {
   }
 
   /** Revoking the lease deletes the row in any case, but leaves the witness as a crash does. */
-  async #leave(options: CallOptions, isClean: boolean): Promise<void> {
+  async #leave(options: CallOptions, crash: string | undefined): Promise<void> {
     const { clock } = this.#client.runtime;
     const untilMillis = clock.monotonicMillis() + (options.deadlineMillis ?? leaveMillis);
     const limits = (): CallOptions => {
@@ -326,11 +331,27 @@ export class Registration implements AsyncDisposable {
           await sleep(this.#client.runtime.timers, retryBounds.firstMillis, options.signal);
         }
     };
-    const isSettled = !isClean || (await remove().catch(() => false));
+    const isSettled = crash !== undefined || (await remove().catch(() => false));
     await this.#session?.close(limits());
     this.isRevoked = true;
     // A write that was under way may have arrived since. Without its lease, none can any more.
     if (!isSettled) await remove();
+    if (crash !== undefined) await this.#describeCrash(crash, limits()).catch(() => undefined);
+  }
+
+  /** Adds the cause of a crash to the witness, if that describes this instance and no successor. */
+  async #describeCrash(output: string, limits: CallOptions): Promise<void> {
+    const key = witnessKeyOf(this.key);
+    const sinceMillis = this.#client.runtime.clock.wallMillis();
+    const check = { ...this.#check.value, status: "critical", output, sinceMillis } as const;
+    await this.#client
+      .txn()
+      .if(
+        compare.version(this.key, "==", 0),
+        compare.value(key, "==", formatWitness(this.#instance)),
+      )
+      .then(op.put(key, formatWitness(this.#instance, check)))
+      .commit(limits);
   }
 
   async #open(): Promise<void> {

@@ -141,7 +141,7 @@ function readRegistryRow(kv: KeyValue, prefix: string): Found {
   const { maintenance, nodeMaintenance, weights = { passing: weight, warning: 1 } } = steering;
   const described = { service, id, endpoints: [address], meta: metadata, tags, weights };
   const found = { ...described, ...(maintenance && { maintenance }), nodeMaintenance };
-  if (absence === "witness") return { ...found, kind: "witness", state: crashed };
+  if (absence === "witness") return { ...found, kind: "witness", state: check ?? crashed };
   if (absence && !maintenance && !nodeMaintenance && check?.status !== "critical")
     throw new Error("unavailable: expected a critical check, or maintenance");
   if (check !== undefined) return { ...found, kind: "steerable", state: check };

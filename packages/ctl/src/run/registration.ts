@@ -78,11 +78,12 @@ export class Registration {
    * Deregisters the program for good. Waits for about the TTL at most, after which the lease
    * expires anyway. Only the first call counts.
    *
-   * @param how - `hasCrashed` leaves the service listed as critical, if this was its last instance.
+   * @param exitCode - Any but 0 is a crash, which leaves the service listed as critical if this was
+   *   its last instance.
    */
-  async end(how: { readonly hasCrashed?: boolean } = {}): Promise<void> {
+  async end(exitCode = 0): Promise<void> {
     this.#ended.abort();
-    await (this.#leaving ??= this.#leave(how.hasCrashed === true));
+    await (this.#leaving ??= this.#leave(exitCode));
   }
 
   /** Writes the pending entries of the health history. Call it after {@link Registration.end}. */
@@ -148,20 +149,19 @@ export class Registration {
     });
   }
 
-  async #leave(hasCrashed: boolean): Promise<void> {
+  async #leave(exitCode: number): Promise<void> {
     const writer = this.#writer;
     if (writer === undefined) return;
     const hasRow = writer.state === "registered" || writer.state === "withdrawn";
     // Revoking the lease takes a few round trips.
     const deadlineMillis = this.#options.ttlSeconds * 1_000 + 3 * this.#client.responseMillis;
-    await (hasCrashed ? writer.abandon({ deadlineMillis }) : writer.close({ deadlineMillis }));
+    if (exitCode === 0) await writer.close({ deadlineMillis });
+    else await writer.abandon(`The program has ended with code ${exitCode}`, { deadlineMillis });
     this.#record(undefined);
     if (!hasRow) return;
-    this.#note(
-      writer.isRevoked
-        ? "is deregistered."
-        : "cannot be deregistered now; it goes when its lease ends.",
-    );
+    if (!writer.isRevoked) this.#note("cannot be deregistered now; it goes when its lease ends.");
+    else if (exitCode === 0) this.#note("is deregistered.");
+    else this.#note("has crashed. Its service is critical unless another instance is in service.");
   }
 
   #record(view: View | undefined): void {

@@ -122,7 +122,7 @@ async function supervise(
       send = own;
       registration.begin();
     });
-    await registration.end({ hasCrashed: code !== 0 });
+    await registration.end(code);
     return code;
   } finally {
     ended.abort();

@@ -137,6 +137,23 @@ test("if run is killed its instance expires, and a second run with the same id w
   assert.equal(await client.get(key), undefined);
 });
 
+test("the exit code of a crash is shown, with its time", async () => {
+  const environment = { QUORATECTL_ENDPOINTS: cluster.endpoints.join() };
+  const ctl = (line: string) => quoratectl(line.split(" "), { environment });
+  await using program = run(
+    "three --id=t --ttl=1m",
+    "trap 'exit 3' HUP; echo starts >&2; while :; do sleep 0.05; done",
+  );
+  await program.errorOutput(/starts\n/);
+  await program.errorOutput(/is registered/);
+  program.signal("SIGHUP");
+  await program.errorOutput(/Instance "t" has crashed/);
+  assert.equal((await program.end()).code, 3);
+  const { stdout } = await ctl("services show three");
+  assert.match(stdout, /^t .* critical +\d{4}-.*The program has ended with code 3/m);
+  assert.equal((await ctl("services deregister t")).code, 0);
+});
+
 test("run deregisters a program that exits, and does not start one that it may not register", async () => {
   const environment = {
     QUORATECTL_ENDPOINTS: cluster.endpoints.join(),
