@@ -403,6 +403,12 @@ export class Catalog implements Disposable {
     return rows?.isRegistered === true ? rows.view : undefined;
   }
 
+  /** The name of the node that has this name, or else this address; the host if there is none. */
+  nodeNameOf(host: string): string {
+    this.need(catalogParts.nodes);
+    return (this.node(host) ?? this.#selfRegistered.nodeAt(host))?.name ?? host;
+  }
+
   /** All registered nodes, sorted by name. */
   nodes(): readonly Node[] {
     this.need(catalogParts.nodes);

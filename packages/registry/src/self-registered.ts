@@ -85,6 +85,17 @@ export class SelfRegistered {
     );
   }
 
+  /** The registered node on which the instances of a host stand. */
+  nodeAt(host: string): Node | undefined {
+    // A host that was renamed has two nodes for a while, of which the newer one has the agent.
+    return [...(this.#nodesAt.get(host.toLowerCase()) ?? [])].sort(
+      (one, other) =>
+        Number(one.definition.isExternal) - Number(other.definition.isExternal) ||
+        other.createRevision - one.createRevision ||
+        (one.name < other.name ? -1 : 1),
+    )[0];
+  }
+
   /** Sets or removes one of the rows of the instance with this key. */
   set(key: string, row: "registered" | "program", instance: Instance | undefined): Change {
     const entry = this.#entries.getOrInsertComputed(key, () => ({}));
@@ -117,13 +128,7 @@ export class SelfRegistered {
   #place(entry: Entry): Instance | undefined {
     const { registered, program } = entry;
     const own = registered?.origin?.kind === "steerable" ? registered : (program ?? registered);
-    // A host that was renamed has two nodes for a while, of which the newer one has the agent.
-    const [node] = [...(this.#nodesAt.get(own?.address.toLowerCase() ?? "") ?? [])].sort(
-      (one, other) =>
-        Number(one.definition.isExternal) - Number(other.definition.isExternal) ||
-        other.createRevision - one.createRevision ||
-        (one.name < other.name ? -1 : 1),
-    );
+    const node = own && this.nodeAt(own.address);
     entry.shown =
       own && node ? { ...own, node, status: worstOf([...node.checks, ...own.checks]) } : own;
     return entry.shown;

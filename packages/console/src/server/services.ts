@@ -65,16 +65,16 @@ export function serviceRoutes({ get, post }: Endpoints, catalogs: Catalogs): rea
       const alone = await catalogs.readWhileLoading(visitor, async (roots) => {
         const options = { ...roots, maxInstances: largeInstances };
         const service = await readService(visitor.client, name, options);
-        return service && { service, ageMillis: 0, leftOut: leftOutOf(roots) };
+        return service && { service, catalog: undefined, ageMillis: 0, leftOut: leftOutOf(roots) };
       });
-      const whole = async (): Promise<CatalogState & { readonly service: Service }> => {
+      const whole = async (): Promise<CatalogState & { service: Service; catalog: Catalog }> => {
         const catalog = await catalogs.of(visitor);
-        return { service: catalog.service(name), ...stateOf(catalog) };
+        return { service: catalog.service(name), catalog, ...stateOf(catalog) };
       };
-      const { service, ...state } = alone ?? (await whole());
+      const { service, catalog, ...state } = alone ?? (await whole());
       // The history gets a time limit, so that the instances, which come from memory, show even
       // while the store is down.
-      const reading = historyOf(visitor, service, query).catch(() => undefined);
+      const reading = historyOf(visitor, service, query, catalog).catch(() => undefined);
       const history = await within(visitor.client.runtime.timers, historyMillis, reading);
       return {
         ...instances(service, query),
@@ -149,6 +149,7 @@ async function historyOf(
   { client }: Visitor,
   service: Service,
   query: Query,
+  catalog: Catalog | undefined,
 ): Promise<Pick<ServicePage, "history" | "historyLeftOut">> {
   const name = query("name");
   const isFound = searchOf(query);
@@ -163,6 +164,7 @@ async function historyOf(
   const history = await readHistory(client, name, {
     instances: service.instances,
     limit: shownChanges,
+    nodeNameOf: (host) => catalog?.nodeNameOf(host) ?? host,
     // A deregistered instance can be matched only by service, id and node: it has no health,
     // address or tags.
     isWanted: ({ node, id }) =>

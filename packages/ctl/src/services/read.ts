@@ -58,7 +58,13 @@ export async function show(
   const root = `${flags.prefix}history/`;
   const hasHistory = flags.history || (context.output.format === "table" && !flags.available);
   const history = hasHistory
-    ? await readHistory(catalog.client, name, { root, instances, isWanted, limit: flags.changes })
+    ? await readHistory(catalog.client, name, {
+        root,
+        instances,
+        isWanted,
+        nodeNameOf: (host) => catalog.nodeNameOf(host),
+        limit: flags.changes,
+      })
     : [];
   const denial = `the user may not read "${root}services/${name.toLowerCase()}/"`;
   if (flags.history) {
@@ -83,10 +89,12 @@ export async function show(
 }
 
 function formatInstances(rows: readonly InstanceRow[]): string {
+  const hasWeights = rows.some(({ weight }) => weight !== 1);
   return formatTable(
-    ["id", "node", "address", "tags", "status", "since", "why"],
-    rows.map(({ id, node, address, tags, status, sinceMillis, problems }) => [
+    ["id", "node", "address", "tags", ...(hasWeights ? ["weight"] : []), "status", "since", "why"],
+    rows.map(({ id, node, address, tags, weight, status, sinceMillis, problems }) => [
       ...[id, node, address, tags.join(", ")].map(oneLine),
+      ...(hasWeights ? [String(weight)] : []),
       status,
       sinceMillis === null ? "" : formatSecond(sinceMillis),
       problems.join("\n"),

@@ -87,7 +87,7 @@ function withoutValues(facts: Facts): Facts {
             ...catalog,
             services: catalog.services.map((service) => ({
               ...service,
-              failing: service.failing.map(({ id }) => ({ id, why: hidden })),
+              failing: service.failing.map(({ id, node }) => ({ id, node, why: hidden })),
             })),
             invalidRows: catalog.invalidRows.map(() => ({ key: hidden, problem: hidden })),
           },

@@ -27,6 +27,11 @@ export interface ReadHistoryOptions {
   readonly instances: readonly Instance[];
   /** Selects instances, also those that are gone. @default all */
   readonly isWanted?: (instance: { readonly node: string; readonly id: string }) => boolean;
+  /**
+   * Names the node of an instance that is gone. One that registered itself is recorded under its
+   * host. @default the host
+   */
+  readonly nodeNameOf?: (host: string) => string;
   /** @default "/quorate/history/" */
   readonly root?: string;
 }
@@ -60,7 +65,8 @@ export async function readHistory(
   if (instanceKeys === undefined) return undefined;
   const instances = new Map<string, Owner>();
   for (const key of instanceKeys) {
-    const [node = "", id = ""] = key.split("/").slice(-2).map(unescape);
+    const [host = "", id = ""] = key.split("/").slice(-2).map(unescape);
+    const node = options.nodeNameOf?.(host) ?? host;
     if (isWanted({ node, id })) instances.set(key, { node, id, checks: [] });
   }
   const nodes = new Map<string, Owner>();

@@ -4,7 +4,14 @@ import { test, type TestContext } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 import { connect } from "@quorate/client";
 import { Registry } from "@quorate/recipes";
-import { Catalog, catalogParts, isInMaintenance, LocalNode, readService } from "@quorate/registry";
+import {
+  Catalog,
+  catalogParts,
+  HistoryRecorder,
+  isInMaintenance,
+  LocalNode,
+  readService,
+} from "@quorate/registry";
 import { until } from "../../../../test/support/deadline.ts";
 import { shareStore } from "../../../client/test/interop/shared-store.ts";
 import { atStore } from "../../../ctl/test/at-store.ts";
@@ -95,8 +102,10 @@ test("a crash shows only while no instance is left, and leaves one row", options
   for (const id of ["a", "b", "c"]) await crash(id);
   await show("c on h critical");
   assert.equal(await rows(), 1);
-  assert.match((await run("doctor")).stdout, /"dies": instance "c" .*without deregistering/);
-  await ok("services deregister c");
+  const { stdout: findings } = await run("doctor");
+  assert.match(findings, /"dies": instance "c" .*without deregistering/);
+  assert.match(findings, /quoratectl services deregister c --node h$/m);
+  await ok("services deregister c --node h");
   await show();
 
   const survivor = await register("d");
@@ -104,7 +113,7 @@ test("a crash shows only while no instance is left, and leaves one row", options
   await show("d on h passing");
   assert.match((await run("services deregister d")).stderr, /keeps it registered/);
   await (await register("f")).close();
-  await survivor.abandon({});
+  await survivor.abandon("It has failed", {});
   await show("d on h critical");
 
   const [serving, resting] = [await register("o"), await register("p")];
@@ -112,7 +121,7 @@ test("a crash shows only while no instance is left, and leaves one row", options
   const witness = async () => (await client.get("/quorate/registry/dies/"))?.text().slice(0, 9);
   await becomes('{"id":"o"', witness);
   await show("o on h passing", "p on h maintenance");
-  await serving.abandon({});
+  await serving.abandon("It has failed", {});
   await show("o on h critical", "p on h maintenance");
   await resting.close();
 
@@ -134,6 +143,8 @@ test(
     );
     await becomes(2, weight);
     await ok("services weight s 5");
+    const service = instances()[0]?.definition.service;
+    assert.match((await run(`services show ${service}`)).stdout, /WEIGHT.*\ns .* 5 /);
     await ok("services maintenance on s --reason upgrade");
     await becomes("withdrawn", () => own.state);
     await own.update({ tags: ["new"], weight: 3 });
@@ -189,3 +200,15 @@ test(
     );
   },
 );
+
+test("the history names the host's node also for an instance that is gone", options, async (t) => {
+  const { instances, show } = await readersOf(t, "past");
+  await startNode(t, "two", "10.0.0.9");
+  const own = await registry.register({ service: "past", id: "a", address: "10.0.0.9:80" });
+  await show("a on two passing");
+  const recorder = new HistoryRecorder(client);
+  recorder.recordInstance(instances()[0], undefined);
+  await own.close();
+  await recorder.close();
+  assert.match((await run("services show past --history")).stdout, /Z +a +two +removed/);
+});

@@ -13,6 +13,13 @@ export function checkCatalog({ catalog }: Facts): readonly Finding[] {
   const show = down
     .slice(0, 3)
     .map(({ name }) => `quoratectl services show ${shellWord(name, "SERVICE")}`);
+  const deregister = down
+    .slice(0, 3)
+    .flatMap(({ failing }) => failing.slice(0, 1))
+    .map(
+      ({ id, node }) =>
+        `quoratectl services deregister ${shellWord(id, "ID")} --node ${shellWord(node, "NODE")}`,
+    );
   return [
     ...findingIfAny(
       down.map(({ name, failing: [first, ...others] }) => {
@@ -24,10 +31,8 @@ export function checkCatalog({ catalog }: Facts): readonly Finding[] {
         severity: "critical",
         summary: `${down.length === 1 ? "A service has" : `${down.length} services have`} no healthy instance.`,
         steps: [
-          step(
-            "Repair the instances or their checks, and deregister those that are gone:",
-            ...show,
-          ),
+          step("See why the instances fail, and repair them or their checks:", ...show),
+          step("To remove an instance that is gone for good:", ...deregister),
         ],
       },
     ),

@@ -17,7 +17,11 @@ export interface CatalogFacts {
     /** Number of instances that get traffic. */
     readonly available: number;
     /** Critical instances that are not in maintenance, each with a check that fails. */
-    readonly failing: readonly { readonly id: string; readonly why: string }[];
+    readonly failing: readonly {
+      readonly id: string;
+      readonly node: string;
+      readonly why: string;
+    }[];
   }[];
   /** Keys of the catalog that cannot be parsed, and that readers therefore skip. */
   readonly invalidRows: readonly { readonly key: string; readonly problem: string }[];
@@ -49,7 +53,9 @@ export async function readCatalogFacts(
       failing: instances.flatMap((instance) => {
         const check = failingChecks(instance).find(({ status }) => status === "critical");
         if (check === undefined || isInMaintenance(instance)) return [];
-        return [{ id: instance.definition.id, why: describeCheck(check) }];
+        return [
+          { id: instance.definition.id, node: instance.node.name, why: describeCheck(check) },
+        ];
       }),
     })),
     invalidRows: Array.from(catalog.invalid, ([key, problem]) => ({ key, problem })),
