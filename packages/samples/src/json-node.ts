@@ -137,6 +137,15 @@ export class JsonNode {
     return typeof this.#value === "boolean" ? this.#value : this.fail("true or false");
   }
 
+  /** Writes the value as JSON again. Unlike `JSON.stringify`, it keeps -0 and infinite numbers. */
+  toText(): string {
+    return JSON.stringify(this.#value, (_, value: unknown) => {
+      if (Object.is(value, -0)) return JSON.rawJSON("-0");
+      if (value === Infinity) return JSON.rawJSON("1e999");
+      return value === -Infinity ? JSON.rawJSON("-1e999") : value;
+    });
+  }
+
   /**
    * Throws an InputError that names this value's path in the JSON document.
    *

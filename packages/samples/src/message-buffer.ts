@@ -77,6 +77,13 @@ export class MessageBuffer {
     this.#view.setBigUint64(at, value, true);
   }
 
+  /** Appends a fixed 64-bit field from its low and its high 32 bits. */
+  halves(tag: number, low: number, high: number): void {
+    const at = this.#fixed(tag);
+    this.#view.setInt32(at, low, true);
+    this.#view.setInt32(at + 4, high, true);
+  }
+
   string(tag: number, text: string, encoding: "utf8" | "hex" = "utf8"): void {
     const begin = this.open(tag);
     this.#reserve(3 * text.length);

@@ -8,7 +8,6 @@ import { parseJson } from "./json-node.ts";
 import { readM3 } from "./m3.ts";
 import { toProtobuf } from "./otlp/json.ts";
 import { readOtlp } from "./otlp/read-otlp.ts";
-import { request as otlpRequest } from "./otlp/schema.ts";
 import { readRemoteWrite2 } from "./remote-write-2/read-remote-write-2.ts";
 import { rewriteRemoteWrite } from "./remote-write.ts";
 import type { Input, InputFormat, PackedInput } from "./sample-sink.ts";
@@ -126,7 +125,7 @@ function translate(input: Input, writer: BatchWriter, scratch: Scratch): void {
     case "otlp":
       return readOtlp(input, titles[format], writer);
     case "otlp-json": {
-      const encoded = toProtobuf(parseJson(bytes, titles[format], budget), otlpRequest, budget);
+      const encoded = toProtobuf(bytes, titles[format], budget, scratch);
       return readOtlp({ ...input, bytes: encoded }, titles[format], writer);
     }
     case "statsd":

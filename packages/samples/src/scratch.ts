@@ -14,7 +14,15 @@ export class Scratch {
    * same `use`.
    */
   take(
-    use: "unpacked" | "labels" | "written" | "layout" | "numbers" | "selected",
+    use:
+      | "unpacked"
+      | "converted"
+      | "repeats"
+      | "labels"
+      | "written"
+      | "layout"
+      | "numbers"
+      | "selected",
     sizeBytes: number,
   ): ArrayBuffer {
     const kept = this.#buffers.get(use);

@@ -1,5 +1,6 @@
 /** The protobuf schema of OTLP metrics, reduced to the fields that this package reads. */
 import { WireType } from "@quorate/api";
+import { JsonName } from "../json-scanner.ts";
 
 /** The types of scalar protobuf fields. In JSON, `bytes` is Base64 and `id` is hexadecimal. */
 export type Scalar =
@@ -30,7 +31,9 @@ export interface Field<Name extends string = string> {
  */
 export interface Message<Name extends string = string> {
   readonly byNumber: readonly (Field<Name> | undefined)[];
-  readonly byName: ReadonlyMap<string, Field<Name>>;
+  readonly fields: readonly Field<Name>[];
+  /** The name of each of `fields`. */
+  readonly jsonNames: readonly JsonName[];
 }
 
 type Row<Name> = readonly [number: number, name: Name, type: Field["type"], repeated?: "repeated"];
@@ -44,7 +47,8 @@ function message<const Name extends string>(...rows: readonly Row<Name>[]): Mess
   }));
   return {
     byNumber: Array.from({ length: 16 }, (_, at) => fields.find(({ tag }) => tag >>> 3 === at)),
-    byName: new Map(fields.map((field) => [field.name, field])),
+    fields,
+    jsonNames: fields.map(({ name }) => new JsonName(name)),
   };
 }
 
