@@ -259,6 +259,33 @@ test("nested repetitions in a filter count as their product", async () => {
   assert.equal(await status("(((abcdefgh[)]){10}){10}){10}"), 400);
 });
 
+test("health/state lists the checks of one status, by node", async () => {
+  const register = (Node: string, statuses: readonly string[]) =>
+    put("catalog/register", {
+      ...{ Node, Address: "10.0.1.1", NodeMeta: { test: "states" } },
+      Service: { ID: "db", Service: "states" },
+      Checks: statuses.map((Status, at) => {
+        return { CheckID: `c${at}`, Name: "check", Status, ServiceID: at === 0 ? "db" : "" };
+      }),
+    });
+  const listed = async (state: string, more = ""): Promise<string> => {
+    const { text } = await get(`health/state/${state}?node-meta=test:states${more}`);
+    const checks = JSON.parse(text) as { Node: string; CheckID: string }[];
+    return checks.map(({ Node, CheckID }) => `${Node}.${CheckID}`).join(" ");
+  };
+  await register("z", ["critical", "passing", "critical"]);
+  await register("y", ["warning", "critical"]);
+  assert.equal(await listed("critical"), "y.c1 z.c2 z.c0");
+  assert.equal(await listed("critical", "&near=z"), "z.c2 z.c0 y.c1");
+  assert.equal(await listed("any"), "y.c1 y.c0 z.c1 z.c2 z.c0");
+  assert.equal(await listed("unknown"), "");
+
+  await register("z", ["passing", "warning", "passing"]);
+  assert.deepEqual([await listed("critical"), await listed("warning")], ["y.c1", "y.c0 z.c1"]);
+  await put("catalog/deregister", { Node: "y" });
+  assert.equal(await listed("critical"), "");
+});
+
 test("without the store, reads go on and say how old they are", async () => {
   await put("agent/service/register", { Name: "last" });
   await cluster[Symbol.asyncDispose]();

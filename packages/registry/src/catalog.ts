@@ -10,6 +10,7 @@ import {
 } from "@quorate/client";
 import { Deadline, sleep } from "@quorate/platform";
 import { CatalogSource } from "./catalog-source.ts";
+import type { Status } from "./definitions.ts";
 import {
   foreignFormats,
   parseForeignRow,
@@ -22,6 +23,7 @@ import { CatalogKeys, defaultCatalogRoot, parseRow, type Row, type Writes } from
 import { hostsOf, programInstance, SelfRegistered } from "./self-registered.ts";
 import { ServiceGroup } from "./service-group.ts";
 import { noLease } from "./states.ts";
+import { type CheckOwner, StatusIndex } from "./status-index.ts";
 import { Topics } from "./topics.ts";
 import type { Instance, Node, Service } from "./views.ts";
 import { CatalogError } from "./errors.ts";
@@ -139,6 +141,12 @@ export class Catalog implements Disposable {
   readonly #services = new Map<string, ServiceGroup>();
   readonly #standIns = new Map<string, Service>();
   readonly #selfRegistered = new SelfRegistered();
+  readonly #byStatus = {
+    nodes: new StatusIndex<Node>(),
+    instances: new StatusIndex<Instance>(),
+    /** Those that register themselves, as their services show them: after the grace period. */
+    grouped: new StatusIndex<Instance>(),
+  };
   readonly #topics = new Topics();
   readonly #listeners = new Set<CatalogListener>();
   readonly #grace: Grace;
@@ -425,6 +433,25 @@ export class Catalog implements Disposable {
     return [...this.instancesOf(node).values(), ...this.#selfRegistered.on(node)];
   }
 
+  /**
+   * The nodes and instances that have a check with one of these statuses, in no order. O(results).
+   * @internal
+   */
+  checkOwners(statuses: readonly Status[]): readonly CheckOwner[] {
+    this.need(catalogParts.whole);
+    const { nodes, instances, grouped } = this.#byStatus;
+    const isOnNode = ({ origin, node }: Instance): boolean =>
+      origin?.kind !== "witness" && this.node(node.name) !== undefined;
+    const isShown = (each: Instance): boolean =>
+      this.#services.get(each.definition.service.toLowerCase())?.shows(each) === true;
+    return [
+      ...nodes.find(statuses),
+      ...instances.find(statuses).filter(isOnNode),
+      // No node lists these: their host has none, or they have crashed.
+      ...grouped.find(statuses).filter((each) => !isOnNode(each) && isShown(each)),
+    ];
+  }
+
   /** Acquires a node, and the instances that have registered themselves on its host. @internal */
   acquireHost(name: string): Promise<unknown> | undefined {
     const hosts = () => this.acquire(...hostsOf(this.findNode(name)).map(catalogParts.address));
@@ -581,6 +608,7 @@ export class Catalog implements Disposable {
       const changed = rows.refresh();
       if (rows.view !== before && rows.view !== undefined) {
         nodes.push(rows.view);
+        this.#byStatus.nodes.set(rows.name, rows.isRegistered ? rows.view : undefined);
         topics.add("nodes").add("checks").add(`node:${rows.name}`);
       }
       const lower = rows.name.toLowerCase();
@@ -589,6 +617,7 @@ export class Catalog implements Disposable {
       else if (this.#spellings.get(lower) === rows.name) this.#spellings.delete(lower);
       return changed;
     });
+    for (const [previous, next] of changes) this.#byStatus.instances.replace(previous, next);
     const { clusterId } = this.client.clusterChoice.known.state;
     const shown = this.#grace.filter(update, { clusterId, lateMillis: this.#lateMillis }, changes);
     this.#group(shown, topics);
@@ -643,6 +672,7 @@ export class Catalog implements Disposable {
   }
 
   #applyRegistered([previous, next]: Change, topics: Set<Topic>): void {
+    this.#byStatus.instances.replace(previous, next);
     if ((previous ?? next)?.source !== "registry") return this.#group([[previous, next]], topics);
     const group = this.#services.get(previous?.definition.service.toLowerCase() ?? "");
     const nowMillis = this.client.runtime.clock.monotonicMillis();
@@ -676,6 +706,7 @@ export class Catalog implements Disposable {
       last = instance;
     };
     for (const [previous, next] of changes) {
+      if ((previous ?? next)?.origin !== undefined) this.#byStatus.grouped.replace(previous, next);
       if (previous !== undefined && previous.key !== next?.key) {
         const name = previous.definition.service.toLowerCase();
         const group = this.#services.get(name);

@@ -41,14 +41,8 @@ export class ServiceGroup {
   /** The service as readers get it. O(n log n) after a change, else constant. */
   get view(): Service {
     if (this.#view !== undefined) return this.#view;
-    const all = [...this.#instances.values()];
-    const running = all.filter(({ origin }) => origin?.kind !== "witness");
-    // A witness shows a crash only if no instance is left, apart from others in maintenance.
-    const isShown = ({ origin, definition: { id } }: Instance): boolean =>
-      origin?.kind !== "witness" ||
-      running.every((each) => isInMaintenance(each) && each.definition.id !== id);
-    const instances = all
-      .filter(isShown)
+    const instances = [...this.#instances.values()]
+      .filter((each) => this.shows(each))
       .sort(
         (a, b) => compare(a.node.name, b.node.name) || compare(a.definition.id, b.definition.id),
       );
@@ -58,6 +52,13 @@ export class ServiceGroup {
     const available = instances.filter((each) => each.status !== "critical" || kept.has(each));
     this.#view = { instances, available, protected: kept };
     return this.#view;
+  }
+
+  /** A witness shows a crash only if no instance is left, apart from others in maintenance. */
+  shows({ origin, definition: { id } }: Instance): boolean {
+    const hides = (other: Instance): boolean =>
+      other.origin?.kind !== "witness" && (!isInMaintenance(other) || other.definition.id === id);
+    return origin?.kind !== "witness" || !this.#instances.values().some(hides);
   }
 
   set(instance: Instance, nowMillis: number): void {

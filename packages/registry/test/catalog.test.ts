@@ -347,6 +347,40 @@ testHost("readService returns the same instances as a new Catalog", async (host)
   assert.equal(await readService(client, "web", { maxInstances: 5 }), undefined);
 });
 
+testHost("checkOwners follows checks as they change, move and go", async (host) => {
+  const { client, node, catalog } = host;
+  const owners = (...statuses: Status[]): string => {
+    const found = catalog.checkOwners(statuses);
+    return found
+      .map((each) => ("node" in each ? each.definition.id : each.name))
+      .sort()
+      .join();
+  };
+  const registry = new Registry(client);
+  const guest = await registry.register({ service: "web", id: "guest", address: "10.0.0.1:90" });
+  await registry.register({ service: "web", id: "stray", address: "10.0.0.9:90" });
+  await host.add(["a", "b", "c"]);
+  await host.report(["b"], "warning");
+  await host.report(["c"], "critical");
+  await host.wait(200);
+  assert.deepEqual(
+    [owners("passing"), owners("warning"), owners("critical")],
+    ["a,guest,host,stray", "b", "c"],
+  );
+
+  await host.report(["b"], "passing");
+  await node.register(serviceOf("c", { service: "mail", checks: [checkOf("c")] }), { by: "test" });
+  await node.setMaintenance("a", { reason: "repair", sinceMillis: 1, by: "test" });
+  await guest[Symbol.asyncDispose]();
+  await host.wait(200);
+  assert.deepEqual([owners("warning"), owners("critical")], ["", "a,c"]);
+  assert.equal(owners("passing", "critical"), "a,b,c,host,stray");
+
+  await node.close();
+  await new CatalogWriter(catalog).deregisterNode("host");
+  assert.equal(owners("passing", "warning", "critical"), "stray");
+});
+
 const foreignRows = [
   ["grpc", "g/web/h:1", '{"Op":0,"Addr":"h:1","Metadata":null}', "h:1 h:1 {}"],
   ["go-zero", "z/web/7587", "[::1]:2", "7587 [::1]:2 {}"],

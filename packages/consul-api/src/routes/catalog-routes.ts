@@ -1,12 +1,21 @@
 /** `/v1/health` and `/v1/catalog`: the whole catalog. What a caller may not read is left out. */
 import { HttpError, respondWithJson, type Route } from "@quorate/http";
-import { hasTags, type Instance, type Node, serviceTopic, zoneOf } from "@quorate/registry";
+import {
+  hasTags,
+  type Instance,
+  type Node,
+  serviceTopic,
+  type Status,
+  zoneOf,
+} from "@quorate/registry";
 import { type Caller, finds } from "../acl/caller.ts";
 import { shownTo } from "../acl/shown-instance.ts";
 import { compileFilter } from "../filter.ts";
 import { exampleInstance as example, type Shape } from "../shapes.ts";
 import { catalogChangeRoutes } from "./catalog-changes.ts";
 import { api, isSet, nearNodeOf, readCatalog, type ApiCall, type Context } from "./context.ts";
+
+const allStatuses: readonly Status[] = ["passing", "warning", "critical"];
 
 /** The routes. */
 export function catalogRoutes(context: Context): readonly Route[] {
@@ -24,14 +33,6 @@ export function catalogRoutes(context: Context): readonly Route[] {
         return filtered(call, instances.flatMap(toShapes), toShapes(example)[0]);
       }),
     );
-  const checksOf = (caller: Caller, node: Node): readonly Shape[] => [
-    ...(caller.can("read", "node", node.name)
-      ? node.checks.map((check) => shapes.check(check, node))
-      : []),
-    ...catalog.instancesOn(node.name).flatMap((each) => checksOfInstance(caller, each)),
-  ];
-  const checksOfInstance = (caller: Caller, instance: Instance): readonly Shape[] =>
-    finds(caller, instance) ? shapes.checks(instance) : [];
   const [exampleCheck] = shapes.checks(example);
   return [
     get("/health/service/*", (call) =>
@@ -42,26 +43,16 @@ export function catalogRoutes(context: Context): readonly Route[] {
     ofService("/health/checks/*", (instance) => shapes.checks(instance)),
     ofService("/catalog/service/*", (instance) => [shapes.row(instance)]),
     get("/health/state/*", (call) =>
-      readCatalog(context, call, "checks", (caller) => {
-        const checks = nearFirst(context, call, catalog.nodes())
-          .filter((node) => hasNodeMeta(call, node))
-          .flatMap((node) => checksOf(caller, node));
-        // No node lists these: their host has none, or they have crashed.
-        for (const { instances } of catalog.services())
-          for (const each of instances)
-            if (isOnNoNode(context, each) && hasNodeMeta(call, each.node))
-              checks.push(...checksOfInstance(caller, each));
-        return filtered(
-          call,
-          checks.filter((check) => nameOf(call) === "any" || check["Status"] === call.rest),
-          exampleCheck,
-        );
-      }),
+      readCatalog(context, call, "checks", (caller) =>
+        filtered(call, checksInState(context, call, caller), exampleCheck),
+      ),
     ),
     get("/health/node/*", (call) =>
       readHost(context, call, (caller) => {
         const node = catalog.findNode(call.rest);
-        return filtered(call, node ? checksOf(caller, node) : [], exampleCheck);
+        const owners = node ? [node, ...catalog.instancesOn(node.name)] : [];
+        const checks = owners.flatMap((owner) => checksOf(context, caller, owner, allStatuses));
+        return filtered(call, checks, exampleCheck);
       }),
     ),
     get("/catalog/services", (call) =>
@@ -69,9 +60,11 @@ export function catalogRoutes(context: Context): readonly Route[] {
     ),
     get("/catalog/nodes", (call) =>
       readCatalog(context, call, "nodes", (caller) => {
-        const nodes = nearFirst(context, call, catalog.nodes()).filter(
-          (node) => hasNodeMeta(call, node) && caller.can("read", "node", node.name),
-        );
+        const hasMeta = nodeMetaTest(call);
+        const found = catalog
+          .nodes()
+          .filter((node) => hasMeta(node) && caller.can("read", "node", node.name));
+        const nodes = nearFirst(context, call, found);
         return filtered(
           call,
           nodes.map((node) => shapes.node(node)),
@@ -88,6 +81,36 @@ export function catalogRoutes(context: Context): readonly Route[] {
     ),
     ...catalogChangeRoutes(context),
   ];
+}
+
+/** The checks of `health/state`, by node. Those of a node come before those of its instances. */
+function checksInState(context: Context, call: ApiCall, caller: Caller): readonly Shape[] {
+  const state = nameOf(call);
+  const statuses = allStatuses.filter((status) => state === "any" || state === status);
+  const hasMeta = nodeMetaTest(call);
+  const found = context.catalog.checkOwners(statuses).filter((owner) => hasMeta(nodeOf(owner)));
+  const keyOf = (owner: Instance | Node): string => ("node" in owner ? owner.key : "");
+  found.sort((a, b) => compare(nodeOf(a).name, nodeOf(b).name) || compare(keyOf(a), keyOf(b)));
+  return nearFirst(context, call, found, nodeOf).flatMap((owner) =>
+    checksOf(context, caller, owner, statuses),
+  );
+}
+
+function checksOf(
+  { shapes }: Context,
+  caller: Caller,
+  owner: Instance | Node,
+  statuses: readonly Status[],
+): readonly Shape[] {
+  const instance = "node" in owner ? owner : undefined;
+  const node = nodeOf(owner);
+  const isShown = instance ? finds(caller, instance) : caller.can("read", "node", node.name);
+  const checks = isShown ? owner.checks.filter(({ status }) => statuses.includes(status)) : [];
+  return checks.map((check) => shapes.check(check, node, instance));
+}
+
+function compare(a: string, b: string): number {
+  return a < b ? -1 : Number(a > b);
 }
 
 function healthOf(context: Context, call: ApiCall, caller: Caller): string {
@@ -112,12 +135,14 @@ const tagsOfView = new WeakMap<readonly Instance[], ReadonlyMap<string, readonly
 
 function servicesOf(context: Context, call: ApiCall, caller: Caller): string {
   const { catalog, shapes } = context;
-  const filter = compileFilter(call.query.get("filter") ?? "", shapes.row(example));
-  const isNarrowed = Boolean(call.query.get("filter")) || call.query.has("node-meta");
+  const expression = call.query.get("filter");
+  const filter = expression ? compileFilter(expression, shapes.row(example)) : undefined;
+  const hasMeta = nodeMetaTest(call);
+  const isNarrowed = filter !== undefined || call.query.has("node-meta");
   const services = new Set([...catalog.services(), catalog.service("consul")]);
   const named = [...services].flatMap(({ instances: all }) => {
     const instances = isNarrowed
-      ? all.filter((each) => hasNodeMeta(call, each.node) && filter(shapes.row(each)))
+      ? all.filter((each) => hasMeta(each.node) && (filter?.(shapes.row(each)) ?? true))
       : all;
     const tags = tagsOfView.get(instances) ?? tagsOf(instances);
     tagsOfView.set(instances, tags);
@@ -163,18 +188,15 @@ function readHost(
   return loading === undefined ? read() : loading.then(read);
 }
 
-function isOnNoNode({ catalog }: Context, { origin, node }: Instance): boolean {
-  return origin !== undefined && (origin.kind === "witness" || !catalog.node(node.name));
-}
-
 function select(
   call: ApiCall,
   caller: Caller,
   instances: readonly Instance[],
 ): readonly Instance[] {
   const tags = call.query.getAll("tag");
+  const hasMeta = nodeMetaTest(call);
   return instances.filter(
-    (each) => hasTags(each, tags) && hasNodeMeta(call, each.node) && finds(caller, each),
+    (each) => hasTags(each, tags) && hasMeta(each.node) && finds(caller, each),
   );
 }
 
@@ -183,22 +205,28 @@ function nearFirst<Each extends Instance | Node>(
   context: Context,
   { query }: ApiCall,
   all: readonly Each[],
+  placeOf: (each: Each) => Instance | Node = (each) => each,
 ): readonly Each[] {
   const near = query.get("near");
   const origin = near ? context.catalog.node(nearNodeOf(context, near)) : undefined;
   if (origin === undefined) return all;
   const zone = zoneOf(origin);
-  const distanceOf = (each: Instance | Node): number => {
-    if (("node" in each ? each.node : each).name === origin.name) return 0;
-    return zone !== "" && zoneOf(each) === zone ? 1 : 2;
+  const distanceOf = (each: Each): number => {
+    if (nodeOf(each).name === origin.name) return 0;
+    return zone !== "" && zoneOf(placeOf(each)) === zone ? 1 : 2;
   };
   return all.toSorted((one, other) => distanceOf(one) - distanceOf(other));
 }
 
-function hasNodeMeta({ query }: ApiCall, { definition: { meta: pairs } }: Node): boolean {
-  return query
-    .getAll("node-meta")
-    .every((pair) => Object.entries(pairs).some(([name, value]) => pair === `${name}:${value}`));
+/** The test of `?node-meta`. */
+function nodeMetaTest({ query }: ApiCall): (node: Node) => boolean {
+  const wanted = query.getAll("node-meta");
+  return ({ definition: { meta } }) =>
+    wanted.every((pair) => Object.keys(meta).some((name) => pair === `${name}:${meta[name]}`));
+}
+
+function nodeOf(owner: Instance | Node): Node {
+  return "node" in owner ? owner.node : owner;
 }
 
 function filtered({ query }: ApiCall, shapes: readonly Shape[], exampleShape: Shape = {}): string {
