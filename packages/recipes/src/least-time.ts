@@ -25,7 +25,7 @@ const foreverMillis = 2 ** 31 - 1;
  * half of that time is for the attempt, and the other half for the difference between the callers'
  * timers.
  */
-export function tryLimitMillis(atLeastSeconds = Infinity, wantedMillis = 10_000): number {
+export function tryLimitMillis(atLeastSeconds: number = Infinity, wantedMillis = 10_000): number {
   return Math.min(wantedMillis, atLeastSeconds * 500);
 }
 
