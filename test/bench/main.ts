@@ -28,6 +28,7 @@ import { measureRules } from "./rules/rules-bench.ts";
 import { measureLargeAdvice, measureSuggest } from "./rules/suggest-bench.ts";
 import { summarize } from "./summary.ts";
 import { judge } from "./targets.ts";
+import { measureWide, stages } from "./wide/wide-bench.ts";
 
 const cacheFolder = fileURLToPath(new URL("../../.cache/bench", import.meta.url));
 
@@ -52,6 +53,8 @@ switch (parsed.kind) {
         `${"".padEnd(20)}library     quorate-client's import and fetch, beside etcd3 and a plain fetch\n` +
         `${"".padEnd(20)}console     its pages on a large store, in Chromium\n`,
     );
+    for (const { name, beside } of stages.flatMap(({ rows }) => rows))
+      process.stdout.write(`${name.padEnd(32)}wide  beside ${beside}\n`);
     break;
   case "invalid":
     process.stderr.write(`${parsed.problem}\n`);
@@ -121,7 +124,11 @@ async function run(options: BenchOptions): Promise<void> {
   if (hasConsole) for await (const line of measureConsole()) process.stdout.write(`${line}\n`);
   const hasLibrary = groups.includes("library");
   if (hasLibrary) for await (const line of measureLibrary()) process.stdout.write(`${line}\n`);
+  const hasWide = groups.includes("wide");
+  if (hasWide && !(await measureWide(options, options.jsonPath ?? `${cacheFolder}/wide.json`)))
+    process.exitCode = 1;
   const others = [
+    hasWide,
     hasRules,
     hasLargeAdvice,
     hasAggregator,

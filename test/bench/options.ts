@@ -16,6 +16,9 @@ export interface BenchOptions {
   readonly scale: Scale;
   /** The size of the fleet. */
   readonly hosts: number;
+  /** What the group "wide" draws its inputs from. */
+  readonly seed: number;
+  readonly isQuick: boolean;
   readonly jsonPath: string | undefined;
   readonly isProfiled: boolean;
   readonly hasH2load: boolean;
@@ -32,7 +35,8 @@ export const helpText = `usage: npm run bench -- [options]
   --vs etcd|none    compare with etcd, or measure Quorate alone; default etcd
   --members N       only clusters of N members (repeatable)
   --repeat N        measurements of each peer, in turns; default 5
-  --seconds S       how long one measurement lasts; default 3
+  --seconds S       how long one measurement lasts; default 3; a tenth of it in the group "wide"
+  --seed N          what the group "wide" draws its inputs from; default 1
   --keys N          keys of the questions "many-keys" and "gigabytes"; default 1000000
   --hosts N         hosts of the group "fleet"; default 5000
   --rate N          Puts in a second of "put-open-loop"; default half of the first peer's best
@@ -99,6 +103,7 @@ export function parseOptions(argv: readonly string[]): ParsedOptions {
         seconds: { type: "string" },
         keys: { type: "string" },
         hosts: { type: "string" },
+        seed: { type: "string" },
         rate: { type: "string" },
         tls: { type: "boolean", default: false },
         auth: { type: "boolean", default: false },
@@ -127,6 +132,8 @@ export function parseOptions(argv: readonly string[]): ParsedOptions {
           rate: positive("rate", values.rate),
         },
         hosts: Math.ceil(positive("hosts", values.hosts) ?? (values.quick ? 10 : 5_000)),
+        seed: Math.ceil(positive("seed", values.seed) ?? 1),
+        isQuick: values.quick,
         jsonPath: values.json,
         isProfiled: values.profile,
         hasH2load: !values["no-h2load"],
@@ -159,6 +166,7 @@ const groups = [
   "fleet",
   "console",
   "library",
+  "wide",
 ] as const;
 
 function groupOf(text: string): QuestionGroup {

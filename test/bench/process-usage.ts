@@ -1,4 +1,5 @@
 /** What the machine knows of processes: processor time and memory, from Linux's /proc. */
+import { readdirSync, readFileSync } from "node:fs";
 import { readFile, readdir, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 
@@ -25,7 +26,27 @@ export async function cpuSeconds(pids: readonly number[]): Promise<number> {
   return sum(ticks) / ticksPerSecond;
 }
 
-/** The same of the children of this process that have ended. */
+/**
+ * The time of {@link cpuSeconds} in finer steps, as the sum over the threads. That lacks the
+ * threads that have ended, so the larger of both figures is the better one.
+ */
+export async function exactCpuSeconds(pids: readonly number[]): Promise<number> {
+  const nanosOf = (path: string): number => {
+    try {
+      return Number.parseInt(readFileSync(path, "latin1"), 10);
+    } catch {
+      return 0; // The thread has just ended.
+    }
+  };
+  const seconds = pids.map(async (pid) => {
+    const threads = readdirSync(`/proc/${pid}/task`);
+    const nanos = sum(threads.map((thread) => nanosOf(`/proc/${pid}/task/${thread}/schedstat`)));
+    return Math.max(nanos / 1e9, await cpuSeconds([pid]));
+  });
+  return sum(await Promise.all(seconds));
+}
+
+/** User and system time of the children of this process that have ended. */
 export async function childrenCpuSeconds(): Promise<number> {
   const fields = await statFields("self");
   return (Number(fields[13]) + Number(fields[14])) / ticksPerSecond;

@@ -64,7 +64,8 @@ export type QuestionGroup =
   | "discovery"
   | "fleet"
   | "console"
-  | "library";
+  | "library"
+  | "wide";
 
 /** Questions of scale take long, and their stalls are no matter of a percent. */
 export const scaleRepetitionsMax = 3;

@@ -5,20 +5,31 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { agentProgram } from "../../support/agent-process.ts";
 import { ChildProgram } from "../../support/child-program.ts";
-import { untilExactly } from "../../support/deadline.ts";
+import { until } from "../../support/deadline.ts";
 import { freePorts } from "../../support/free-port.ts";
 
 /** What serves Consul's API and DNS. */
 export interface DiscoveryServer extends AsyncDisposable {
   readonly httpPort: number;
   readonly dnsPort: number;
+  /** The address of our member. */
+  readonly endpoint: string;
   /** All its processes; the first serves the API. */
   readonly pids: readonly number[];
 }
 
-const consulBinary = process.env["CONSUL_BINARY"] ?? "consul";
+/** What else a {@link DiscoveryServer} is started with. */
+interface ServerOptions {
+  /** The directory of our commands. @default this checkout's */
+  readonly release?: string;
+  /** Whether tokens are checked. Callers without one may still do everything. */
+  readonly hasTokens?: boolean;
+}
+
+/** The program that is compared with. */
+export const consulBinary: string = process.env["CONSUL_BINARY"] ?? "consul";
+const ownRelease = join(import.meta.dirname, "../../../node_modules/.bin");
 
 /** Returns a text such as `Consul v1.7.3`. */
 export async function consulVersion(): Promise<string> {
@@ -34,6 +45,7 @@ export async function consulVersion(): Promise<string> {
 export async function startDiscoveryServer(
   kind: "quorate" | "consul",
   hasDataDirectory = false,
+  { release = ownRelease, hasTokens = false }: ServerOptions = {},
 ): Promise<DiscoveryServer> {
   const directory = mkdtempSync(join(tmpdir(), "quorate-bench-"));
   const [http = 0, third] = await freePorts(2);
@@ -51,6 +63,7 @@ export async function startDiscoveryServer(
       ports: { http, dns, server: third, serf_lan: fourth, serf_wan: -1, grpc: -1 },
       ...{
         disable_update_check: true,
+        acl: { enabled: hasTokens, default_policy: "allow" },
         limits: { http_max_conns_per_client: 4_000 },
         performance: { raft_multiplier: 1 },
       },
@@ -62,7 +75,8 @@ export async function startDiscoveryServer(
   } else {
     const url = `http://127.0.0.1:${third}`;
     const agent = [
-      agentProgram,
+      join(release, "quorate-agent"),
+      ...(hasTokens ? ["--acl-default-policy=allow"] : []),
       `--endpoints=${url}`,
       "--advertise-address=127.0.0.1",
       ...(hasDataDirectory ? [`--data-dir=${directory}/agent`] : []),
@@ -70,7 +84,7 @@ export async function startDiscoveryServer(
       `--dns-address=127.0.0.1:${dns}`,
     ];
     const member = [
-      join(import.meta.dirname, "../../../packages/server/bin/quorate.js"),
+      join(release, "quorate"),
       `--data-dir=${directory}/member`,
       `--listen-client-urls=${url}`,
       `--advertise-client-urls=${url}`,
@@ -81,7 +95,7 @@ export async function startDiscoveryServer(
       new ChildProgram(process.execPath, member),
     );
   }
-  await untilExactly(60_000, `the start of ${kind}`, async () => {
+  await until(60_000, `the start of ${kind}`, async () => {
     const response = await fetch(`http://127.0.0.1:${http}/v1/catalog/nodes`).catch(
       () => undefined,
     );
@@ -91,6 +105,7 @@ export async function startDiscoveryServer(
   return {
     httpPort: http,
     dnsPort: dns,
+    endpoint: `127.0.0.1:${third}`,
     pids: started.map(({ pid }) => pid),
     [Symbol.asyncDispose]: async () => {
       await Promise.all(started.map((child) => child[Symbol.asyncDispose]()));
