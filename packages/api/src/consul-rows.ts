@@ -83,17 +83,19 @@ export interface EntryHeader {
   readonly holder?: Holder | undefined;
 }
 
-const magic = "\0quorate-kv";
+/** How a header begins. */
+export const entryMagic = "\0quorate-kv";
 
 /** Whether a value begins as a header does, so that it needs a header of its own. */
 export function hasEntryMagic(value: Uint8Array): boolean {
-  for (let at = 0; at < magic.length; at += 1) if (value[at] !== magic.charCodeAt(at)) return false;
+  for (let at = 0; at < entryMagic.length; at += 1)
+    if (value[at] !== entryMagic.charCodeAt(at)) return false;
   return true;
 }
 
 /** The header as text, which is stored in UTF-8. */
 export function formatEntryHeader({ flags, lockIndex, holder }: EntryHeader): string {
-  return `${magic}${JSON.stringify({ flags, lockIndex, holder })}\n`;
+  return `${entryMagic}${JSON.stringify({ flags, lockIndex, holder })}\n`;
 }
 
 /** Splits a row into its header and its value; undefined if it has no header that can be read. */
@@ -102,7 +104,7 @@ export function parseEntryHeader(
 ): { readonly header: EntryHeader; readonly value: Uint8Array } | undefined {
   if (!hasEntryMagic(row)) return undefined;
   const end = row.indexOf(0x0a);
-  const text = end < 0 ? undefined : parseUtf8(row, magic.length, end);
+  const text = end < 0 ? undefined : parseUtf8(row, entryMagic.length, end);
   if (typeof text !== "string") return undefined;
   try {
     const { flags, lockIndex, holder } = JSON.parse(text);

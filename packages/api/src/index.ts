@@ -15,6 +15,7 @@ export {
   agentPrefixOfUser,
   defaultAgentPrefix,
   type EntryHeader,
+  entryMagic,
   formatEntryHeader,
   grantHashLength,
   grantHashOfRole,

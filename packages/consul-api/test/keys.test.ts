@@ -9,6 +9,8 @@ import { Catalog, LocalNode } from "@quorate/registry";
 import { until } from "../../../test/support/deadline.ts";
 import { startMemberInProcess } from "../../../test/support/member-in-process.ts";
 import { spanBelow } from "../src/acl/spans.ts";
+import { encodeEntry } from "../src/kv/kv-rows.ts";
+import { readShared } from "../src/kv/shared-reads.ts";
 import { Snapshot } from "../src/kv/snapshot.ts";
 import { maxSilenceMillis, withPatience } from "../src/reads/patience.ts";
 
@@ -31,6 +33,7 @@ async function startAgent(name: string, user = "root") {
     if (typeof range === "object" && "prefix" in range) watched.add(String(range.prefix));
     return watch(range, options);
   };
+  const traffic = countTraffic(client);
   const catalog = new Catalog(client);
   const node = new LocalNode(catalog, { name, address: "10.0.0.1", ttlSeconds: 600 });
   const api = new ConsulApi(node);
@@ -55,6 +58,7 @@ async function startAgent(name: string, user = "root") {
   };
   return {
     port,
+    traffic,
     /** How the ids of the sessions begin that it has mirrored. */
     mirrored: () => [...watched].flatMap((prefix) => prefix.split("/sessions/").slice(1)),
     get: (path: string) => call("GET", path),
@@ -62,6 +66,25 @@ async function startAgent(name: string, user = "root") {
     waiting: (count: number) =>
       until(60_000, `${count} waiting`, async () => api.waitingQueries === count || undefined),
   };
+}
+
+/** Counts a client's transactions, and the bytes of the values in its pages. */
+function countTraffic(client: Client) {
+  const traffic = { transactions: 0, pagedBytes: 0 };
+  const { transport } = client.wire;
+  const unary = transport.unary.bind(transport);
+  transport.unary = (method, request, options) => {
+    if (method.path.endsWith("/Txn")) traffic.transactions += 1;
+    return unary(method, request, options);
+  };
+  const pages = client.pages.bind(client);
+  client.pages = async function* (range, options) {
+    for await (const page of pages(range, options)) {
+      for (const { value } of page.kvs) traffic.pagedBytes += value.length;
+      yield page;
+    }
+  };
+  return traffic;
 }
 
 const kv = (Verb: string, Key: string, more: object = {}) => ({ KV: { Verb, Key, ...more } });
@@ -180,14 +203,20 @@ test("sessions are listed by node, and show their checks as they were given", as
 
 test("a result of megabytes is sent whole", async () => {
   const value = "x".repeat(400_000);
-  for (let at = 0; at < 8; at++) await put(`kv/large/${at}`, value);
+  // Beyond what is kept for those who wait, and beyond what is held while it is sent.
+  for (const [folder, count] of [
+    ["large", 8],
+    ["larger", 33],
+  ] as const) {
+    await Promise.all(many(count, (at) => put(`kv/${folder}/${at}`, value)));
 
-  const pairs: { Value: string }[] = JSON.parse((await get("kv/large/?recurse")).text);
+    const pairs: { Value: string }[] = JSON.parse((await get(`kv/${folder}/?recurse`)).text);
 
-  assert.deepEqual(
-    pairs.map(({ Value }) => atob(Value) === value),
-    many(8, () => true),
-  );
+    assert.deepEqual(
+      pairs.map(({ Value }) => atob(Value) === value),
+      many(count, () => true),
+    );
+  }
   assert.match((await put("kv/large/8", value + value)).text, /too large/);
 });
 
@@ -203,6 +232,91 @@ test("an index of a folder stays until that changes, and is good at another agen
 
   for (const each of [await waiting, await get(`kv/folder/?recurse&index=${index}`)])
     assert.deepEqual([JSON.parse(each.text).length, each.index > index], [1, true]);
+});
+
+test("a put keeps the index of an equal value, and the lock of its key", async () => {
+  const pairOf = async () => JSON.parse((await get("kv/plain")).text)[0];
+  let index = 0;
+  for (const value of ["", "a", "\0", "\0quorate-kv", "\0quorate-kw", "b".repeat(5_000), ""]) {
+    await put("kv/plain", value);
+    const first = await pairOf();
+    await put("kv/plain", value);
+    assert.deepEqual([atob(first.Value ?? ""), first.ModifyIndex > index], [value, true]);
+    assert.deepEqual(await pairOf(), first);
+    index = first.ModifyIndex;
+  }
+  const id = await createSession();
+  await put(`kv/plain?acquire=${id}&flags=7`, "mine");
+
+  await put("kv/plain", "theirs");
+
+  const { Value, Session, LockIndex, Flags } = await pairOf();
+  assert.deepEqual([atob(Value), Session, LockIndex, Flags], ["theirs", id, 1, 0]);
+  await put(`session/destroy/${id}`);
+});
+
+test("puts that come together get an index each", async () => {
+  await Promise.all(many(20, (at) => put(`kv/queue/${at}`, "me")));
+
+  const pairs: { CreateIndex: number }[] = JSON.parse((await get("kv/queue/?recurse")).text);
+
+  assert.equal(new Set(pairs.map(({ CreateIndex }) => CreateIndex)).size, 20);
+});
+
+test("reads of one turn share a transaction, but not their failures", async () => {
+  await using client = connect({ endpoints });
+  await Promise.all(many(3, (at) => client.put(`shared/${at}`, String(at))));
+  const traffic = countTraffic(client);
+  const read = async (keys: string[], signal = new AbortController().signal) => {
+    const { rows } = await readShared(client, keys, { signal, deadlineMillis: 60_000 });
+    return rows.map((row) => row?.text());
+  };
+
+  const together = await Promise.all([read(["shared/2", "none"]), read(["shared/0"])]);
+  assert.deepEqual([together, traffic.transactions], [[["2", undefined], ["0"]], 1]);
+
+  const [, , good] = await Promise.all([
+    assert.rejects(read([""]), /key is not provided/),
+    assert.rejects(read(["shared/0"], AbortSignal.abort()), /No cluster leader/),
+    read(["shared/1"]),
+  ]);
+  assert.deepEqual(good, ["1"]);
+});
+
+test("a list of names reads no value twice, and hides a key that has ended with its session", async () => {
+  const host = await startAgent("lister");
+  const names = async (): Promise<string[]> => JSON.parse((await host.get("kv/named/?keys")).text);
+  for (const name of ["a", "b"]) await put(`kv/named/${name}`, "value");
+  await names();
+  const { pagedBytes } = host.traffic;
+  await put("kv/named/c", "value");
+  assert.deepEqual(await names(), ["named/a", "named/b", "named/c"]);
+  assert.equal(host.traffic.pagedBytes, pagedBytes);
+
+  // Without a hint, no agent deletes such a key before it is read.
+  const lock = (name: string, id: string) => {
+    const holder = { id, behavior: "delete", lockDelayMillis: 0 } as const;
+    const entry = { value: Buffer.of(), flags: "0", lockIndex: 1, holder };
+    return root.put(`/quorate/consul/kv/named/${name}`, encodeEntry(entry));
+  };
+  const id = await createSession();
+  await lock("a", "ended");
+  await lock("b", id);
+  assert.deepEqual(await names(), ["named/b", "named/c"]);
+  await put(`session/destroy/${id}`);
+  assert.deepEqual(await names(), ["named/c"]);
+});
+
+test("the end of a session spares a lease that other rows depend on", async () => {
+  const id = await createSession({ TTL: "1h" });
+  const { lease = 0n } = (await root.get(`/quorate/consul/sessions/${id}`)) ?? {};
+  await root.put("dependent", "", { lease });
+
+  await put(`session/destroy/${id}`);
+
+  assert.equal(await countOf(`sessions/${id}`), 0);
+  assert.equal((await root.get("dependent"))?.lease, lease);
+  await root.lease.revoke(lease);
 });
 
 test("pipelined blocking queries end with their connection", async () => {

@@ -31,6 +31,8 @@ export interface PageOptions extends CallOptions {
   readonly keysOnly?: boolean;
   /** Reads the local state of one member, which may be outdated. @default false */
   readonly serializable?: boolean;
+  /** Lets a page be longer than `pageSize` if the server has cut it by its bytes. @internal */
+  readonly keepsChunks?: boolean;
 }
 
 /** Some pairs of a range, in key order, at one revision. */
@@ -45,6 +47,7 @@ const pageOptionNames: OptionNames<PageOptions> = {
   revision: true,
   keysOnly: true,
   serializable: true,
+  keepsChunks: true,
 };
 
 /** Clients whose server has no RangeStream, so that each client tries it only once. */
@@ -90,7 +93,7 @@ export async function* readPages(
   while (hasMore && lastKey !== undefined) {
     const rest = { ...request, key: keyAfter(lastKey), revision };
     if (!withoutRangeStream.has(transport)) {
-      const outcome = yield* streamRest(transport, rest, pageOf, options.signal);
+      const outcome = yield* streamRest(transport, rest, pageOf, options);
       if (outcome.isComplete) return;
       lastKey = outcome.lastKey ?? lastKey;
       continue;
@@ -113,7 +116,7 @@ async function* streamRest(
   transport: Transport,
   request: RangeRequestInit,
   pageOf: PageOf,
-  signal: AbortSignal | undefined,
+  { signal, keepsChunks = false }: PageOptions,
 ): AsyncGenerator<RangePage, StreamOutcome, undefined> {
   let lastKey: Uint8Array | undefined;
   const options = signal === undefined ? {} : { signal };
@@ -123,7 +126,7 @@ async function* streamRest(
       const kvs = chunk.rangeResponse?.kvs ?? [];
       if (kvs.length === 0) continue;
       // The server cuts its chunks by bytes. Cut them again into pages of the requested size.
-      const size = request.limit ?? kvs.length;
+      const size = keepsChunks ? kvs.length : (request.limit ?? kvs.length);
       for (let begin = 0; begin < kvs.length; begin += size) {
         const part = kvs.slice(begin, begin + size);
         lastKey = part.at(-1)?.key ?? lastKey;

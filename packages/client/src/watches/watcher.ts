@@ -341,7 +341,8 @@ export class Watcher implements WatchSubscriber, AsyncIterable<WatchEvent>, Asyn
     this.#end = { error };
     this.#stopWaiting();
     this.#hub.remove(this);
-    this.#created.reject(error ?? new Error("Cannot wait for the watch: it was closed"));
+    if (!this.#isCreated)
+      this.#created.reject(error ?? new Error("Cannot wait for the watch: it was closed"));
     this.#notify();
   }
 

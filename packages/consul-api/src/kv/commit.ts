@@ -6,7 +6,9 @@
  * between the first and the last is newer than the read. That would miss a deletion, but a put that
  * keeps its row's lease fails without the row.
  */
+import { entryMagic, hasEntryMagic } from "@quorate/api";
 import {
+  type CallOptions,
   type Client,
   compare,
   type Comparison,
@@ -16,7 +18,7 @@ import {
   type Operation,
 } from "@quorate/client";
 import { merge, type Span, spanBelow, spanOf } from "../acl/spans.ts";
-import type { Changes } from "./draft.ts";
+import type { Changes, KvOperation } from "./draft.ts";
 import { decodeEntry, encodeEntry, type KvRows } from "./kv-rows.ts";
 import { maxStoreOperations, type Snapshot } from "./snapshot.ts";
 
@@ -36,6 +38,41 @@ export interface Committed {
 
 /** How many nested transactions there may be, at least. */
 const branches = 8;
+/** A larger value costs more to send twice than a second round trip does. */
+const maxUnreadBytes = 4_096;
+/** The values between these two are those that begin as a header does. */
+const headed = spanBelow(entryMagic);
+
+/** Whether {@link putUnread} can try an operation. */
+export function isPlainPut({ verb, flags, value }: KvOperation): boolean {
+  return verb === "set" && flags === "0" && value.length <= maxUnreadBytes && !hasEntryMagic(value);
+}
+
+/**
+ * Writes a value in one round trip. A row that has this value already keeps its index.
+ *
+ * @returns False if nothing was done, because the row has a header, of which a part must stay.
+ * @throws Errors of the store.
+ */
+export async function putUnread(
+  client: Client,
+  row: string,
+  value: Uint8Array,
+  call: CallOptions,
+): Promise<boolean> {
+  // No condition on a value holds for a missing row, so the put is in the branches that fail.
+  const key = Buffer.from(row);
+  const unlessSame = client
+    .txn()
+    .if(compare.value(key, "==", value))
+    .else(op.put(key, value));
+  const { succeeded: hasHeader } = await client
+    .txn()
+    .if(compare.value(key, ">", headed.begin), compare.value(key, "<", headed.end))
+    .else(unlessSame.nested())
+    .commit(call);
+  return !hasHeader;
+}
 
 /** @returns Undefined if a row has changed. @throws Errors of the store. */
 export async function commit(

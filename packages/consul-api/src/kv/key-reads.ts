@@ -6,7 +6,8 @@
  * agent first saw that. A client may bring another, and then the store's history says whether it is
  * as good.
  */
-import { createHash } from "node:crypto";
+import { createHash, hash } from "node:crypto";
+import { crc32 } from "node:zlib";
 import { type Client, EtcdError, type KeyValue } from "@quorate/client";
 import { type Call, PreparedResponse } from "@quorate/http";
 import { sleep } from "@quorate/platform";
@@ -21,7 +22,7 @@ import { clientLeft } from "../reads/waiting.ts";
 import type { KeyAccess, KeyRights } from "./key-rights.ts";
 import { encodePair, type KvRows } from "./kv-rows.ts";
 import { free } from "./orphans.ts";
-import { scan, type Scanned } from "./scan.ts";
+import { examine, scan, type Scanned } from "./scan.ts";
 import type { Sessions } from "./sessions.ts";
 import { Snapshot } from "./snapshot.ts";
 
@@ -39,6 +40,8 @@ interface Reading extends KeyRead {
   readonly caller: Caller;
   readonly access: KeyAccess;
   readonly spans: readonly Span[];
+  /** As in `ScanParts`. */
+  readonly lastingUpTo: number | undefined;
 }
 
 /** What a pass over the keys has found. */
@@ -47,12 +50,24 @@ interface Survey {
   readonly digest: string;
   /** The body of the response; undefined if it is too large to keep. */
   readonly body: Uint8Array | undefined;
+  /** A larger body in parts, which no waiting request keeps in memory. */
+  readonly parts: WeakRef<readonly Uint8Array[]> | undefined;
   readonly isEmpty: boolean;
   /** The highest `ModifyIndex` in the result. */
   readonly newest: number;
   readonly holders: ReadonlySet<string>;
   /** The first of them. */
   readonly orphans: readonly KeyValue[];
+  /** For a list of names: whether all rows were seen, and none of them can end with a session. */
+  readonly isLasting?: boolean;
+}
+
+/** What is kept of a result that was read lately. */
+interface Memo {
+  readonly digest: string;
+  readonly index: number;
+  /** The revision of the read, if its keys were lasting. */
+  readonly lastingUpTo: number | undefined;
 }
 
 interface Watching {
@@ -62,31 +77,30 @@ interface Watching {
   readonly only?: ReadonlySet<string>;
 }
 
-/** A larger result is read again for each response, while it is being sent. */
+/** A larger result is not kept for those who wait, and is sent in turns. */
 const maxKeptLength = 2 * 1024 * 1024;
+/** A larger result is read again for each response. One page of the store can be as large. */
+const maxHeldLength = 16 * 1024 * 1024;
 /** A larger one with locks is no semaphore, and too dear to read every few seconds. */
 const maxLockLength = 256 * 1024;
 const maxOrphans = 32;
 /** With more holders than this, one watch of all sessions is used. */
 const fewHolders = 8;
-const maxIndexes = 20_000;
+const maxMemos = 20_000;
 const failedWatchMillis = 250;
 
 /** Makes the queries for keys. */
 export class KeyReads {
-  /** Limits how many responses are read from the store while they are being sent. */
+  /** Limits how many large responses are being sent. */
   readonly streams: Turns = new Turns(32);
   readonly #folders = new Turns(32);
   readonly #catalog: Catalog;
   readonly #rows: KvRows;
   readonly #sessions: Sessions;
   readonly #rights: KeyRights;
-  /**
-   * The index of each result that was read lately, by a hash of its name; and the generation
-   * before.
-   */
-  #indexes = new Map<string, { readonly digest: string; readonly index: number }>();
-  #olderIndexes = new Map(this.#indexes);
+  /** The results that were read lately, by a hash of their name; and the generation before. */
+  #memos = new Map<string, Memo>();
+  #olderMemos = new Map<string, Memo>();
 
   constructor(catalog: Catalog, rows: KvRows, sessions: Sessions, rights: KeyRights) {
     this.#catalog = catalog;
@@ -105,9 +119,11 @@ export class KeyReads {
           ? caller.readableSpans(key)
           : [spanOf(this.#rows.keyOf("kv", key))];
         return await this.#rights.use(caller, async (access) => {
-          const reading = { ...read, caller, spans, access };
+          const { form, separator, isStale } = read;
+          const lastingUpTo = form === "keys" ? this.#memoOf(idOf(name))?.lastingUpTo : undefined;
+          const reading = { key, form, separator, isStale, caller, spans, access, lastingUpTo };
           let survey = await this.#survey(reading, patience);
-          if (await this.#free(reading, survey, patience))
+          if (survey.orphans.length > 0 && (await this.#free(reading, survey, patience)))
             survey = await this.#survey(reading, patience);
           return this.#viewOf(reading, survey, name);
         });
@@ -117,8 +133,8 @@ export class KeyReads {
 
   /** Forgets the indexes, which mean nothing in a restored store. */
   clear(): void {
-    this.#indexes.clear();
-    this.#olderIndexes.clear();
+    this.#memos.clear();
+    this.#olderMemos.clear();
   }
 
   /** @returns Whether it has freed keys of ended sessions. */
@@ -136,60 +152,98 @@ export class KeyReads {
   }
 
   #survey(reading: Reading, patience: Patience, revision = 0): Promise<Survey> {
-    const pass = async (): Promise<Survey> => {
-      const snapshot = new Snapshot(reading.access.client, patience, reading.isStale, revision);
-      const hash = createHash("sha256");
-      const holders = new Set<string>();
-      const orphans: KeyValue[] = [];
-      let json = "";
-      let length = 0;
-      let newest = 0;
-      let raw: Uint8Array | undefined;
-      const note = ({ entry, row, isOrphan }: Scanned): void => {
-        if (isOrphan && orphans.length < maxOrphans) orphans.push(row);
-        if (entry?.holder !== undefined) holders.add(entry.holder.id);
-        newest = Math.max(newest, entry?.modRevision ?? 0);
-        if (reading.form === "raw") raw = entry?.value;
-      };
-      for await (const part of this.#render(reading, snapshot, note)) {
-        hash.update(part);
-        length += part.length;
-        json = length > maxKeptLength ? "" : json + part;
-      }
-      const body = raw ?? (length > maxKeptLength ? undefined : Buffer.from(json));
-      const found = { body, newest, holders, orphans, isEmpty: newest === 0 };
-      return { ...found, revision: snapshot.revision || 1, digest: hash.digest("base64") };
-    };
-    return isFolder(reading) ? this.#folders.run(patience.call.signal, pass) : pass();
+    const snapshot = new Snapshot(reading.access.client, patience, reading.isStale, revision);
+    return isFolder(reading)
+      ? this.#folders.run(patience.call.signal, () => this.#surveyFolder(reading, snapshot))
+      : this.#surveyKey(reading, snapshot);
   }
 
-  /** The result in JSON. */
+  async #surveyKey({ key, form }: Reading, snapshot: Snapshot): Promise<Survey> {
+    const rows = this.#rows;
+    const found = await snapshot.rows([rows.keyOf("kv", key)]);
+    const [only] = await examine({ rows, sessions: this.#sessions, snapshot }, [...found.values()]);
+    const entry = only?.entry;
+    const json = Buffer.from(entry === undefined ? "[]" : `[${encodePair(key, entry)}]`);
+    const newest = entry?.modRevision ?? 0;
+    return {
+      revision: snapshot.revision,
+      digest: digestOfPairs(newest, json.length, crc32(json)),
+      // A copy, because the row is a view of a response with those of others.
+      body: form === "raw" && entry !== undefined ? Buffer.from(entry.value) : json,
+      parts: undefined,
+      isEmpty: entry === undefined,
+      newest,
+      holders: new Set(entry?.holder && [entry.holder.id]),
+      orphans: only?.isOrphan === true ? [only.row] : [],
+    };
+  }
+
+  async #surveyFolder(reading: Reading, snapshot: Snapshot): Promise<Survey> {
+    const names = reading.form === "keys" ? createHash("sha256") : undefined;
+    const holders = new Set<string>();
+    const orphans: KeyValue[] = [];
+    let parts: Uint8Array[] | undefined = [];
+    let length = 0;
+    let newest = 0;
+    let checksum = 0;
+    let isLasting = names !== undefined;
+    const note = ({ entry, row, isOrphan }: Scanned, isInFolder: boolean): void => {
+      if (isInFolder || entry === undefined || entry.holder?.behavior === "delete")
+        isLasting = false;
+      if (isOrphan && orphans.length < maxOrphans) orphans.push(row);
+      if (entry?.holder !== undefined) holders.add(entry.holder.id);
+      newest = Math.max(newest, entry?.modRevision ?? 0);
+    };
+    for await (const part of this.#render(reading, snapshot, note)) {
+      if (names === undefined) checksum = crc32(part, checksum);
+      else names.update(part);
+      length += part.length;
+      if (length > maxHeldLength) parts = undefined;
+      parts?.push(part);
+    }
+    const isKept = length <= maxKeptLength;
+    return {
+      revision: snapshot.revision || 1,
+      digest: names?.digest("base64") ?? digestOfPairs(newest, length, checksum),
+      body: parts && isKept ? Buffer.concat(parts) : undefined,
+      parts: parts && !isKept ? new WeakRef(parts) : undefined,
+      isEmpty: newest === 0,
+      newest,
+      holders,
+      orphans,
+      isLasting,
+    };
+  }
+
+  /** A folder in JSON. */
   async *#render(
-    { key: prefix, form, separator, spans }: Reading,
+    { key: prefix, form, separator, spans, lastingUpTo }: Reading,
     snapshot: Snapshot,
-    note?: (scanned: Scanned) => void,
-  ): AsyncGenerator<string, void, undefined> {
+    note?: (scanned: Scanned, isInFolder: boolean) => void,
+  ): AsyncGenerator<Uint8Array, void, undefined> {
     const folderOf = (key: string): string | undefined => {
       const at = form === "keys" && separator !== "" ? key.indexOf(separator, prefix.length) : -1;
       return at < 0 ? undefined : key.slice(0, at + separator.length);
     };
-    const parts = { rows: this.#rows, sessions: this.#sessions, snapshot };
+    const parts = { rows: this.#rows, sessions: this.#sessions, snapshot, lastingUpTo };
     let last: string | undefined;
-    yield "[";
+    yield Buffer.from("[");
     for await (const page of scan(parts, spans, folderOf)) {
-      let json = "";
+      const comma = last === undefined ? "" : ",";
+      const items: string[] = [];
       for (const scanned of page) {
-        note?.(scanned);
         const { key, entry } = scanned;
-        const name = folderOf(key) ?? key;
+        const folder = folderOf(key);
+        note?.(scanned, folder !== undefined);
+        const name = folder ?? key;
         if (entry === undefined || (form === "keys" && name === last)) continue;
-        if (last !== undefined) json += ",";
-        json += form === "keys" ? JSON.stringify(name) : encodePair(key, entry);
+        items.push(form === "keys" ? name : encodePair(key, entry));
         last = name;
       }
-      yield json;
+      const json = form === "keys" ? JSON.stringify(items).slice(1, -1) : items.join();
+      if (json !== "") yield Buffer.from(comma + json);
     }
-    yield "]";
+    yield Buffer.from("]");
   }
 
   #viewOf(reading: Reading, survey: Survey, name: string): View {
@@ -233,14 +287,18 @@ export class KeyReads {
     };
   }
 
-  #indexOf(name: string, { digest, revision }: Survey): number {
-    const key = createHash("sha256").update(name).digest("base64");
-    const last = this.#indexes.get(key) ?? this.#olderIndexes.get(key);
+  #memoOf(id: string): Memo | undefined {
+    return this.#memos.get(id) ?? this.#olderMemos.get(id);
+  }
+
+  #indexOf(name: string, { digest, revision, isLasting }: Survey): number {
+    const id = idOf(name);
+    const last = this.#memoOf(id);
     const index = last?.digest === digest ? Math.min(last.index, revision) : revision;
-    this.#indexes.set(key, { digest, index });
-    if (this.#indexes.size >= maxIndexes) {
-      this.#olderIndexes = this.#indexes;
-      this.#indexes = new Map();
+    this.#memos.set(id, { digest, index, lastingUpTo: isLasting === true ? revision : undefined });
+    if (this.#memos.size >= maxMemos) {
+      this.#olderMemos = this.#memos;
+      this.#memos = new Map();
     }
     return index;
   }
@@ -248,7 +306,7 @@ export class KeyReads {
   async #wasSameAt(reading: Reading, digest: string, revision: number): Promise<boolean> {
     try {
       const survey = (patience: Patience): Promise<Survey> =>
-        this.#survey(reading, patience, revision);
+        this.#survey({ ...reading, lastingUpTo: undefined }, patience, revision);
       return (await withPatience(this.#catalog, undefined, survey)).digest === digest;
     } catch (error) {
       if (error instanceof EtcdError && ["compacted", "future-revision"].includes(error.code))
@@ -268,7 +326,7 @@ export class KeyReads {
     }
   }
 
-  #senderOf(reading: Reading, { body, isEmpty, revision }: Survey): View["send"] {
+  #senderOf(reading: Reading, { body, parts, isEmpty, revision }: Survey): View["send"] {
     const { key, form, caller, access, isStale } = reading;
     const isFiltered = isFolder(reading) && caller.user !== "" && !caller.canTree("read", key);
     const isMissing = isEmpty && !(form === "keys" && key === "");
@@ -281,7 +339,8 @@ export class KeyReads {
       this.streams.run(clientLeft(call), () =>
         withPatience(this.#catalog, clientLeft(call), (patience) => {
           const snapshot = new Snapshot(access.client, patience, isStale, revision);
-          return sendParts(call.response, headers, this.#render(reading, snapshot), patience);
+          const json = parts?.deref() ?? this.#render(reading, snapshot);
+          return sendParts(call.response, headers, json, patience);
         }),
       );
     return (call, index, more) => {
@@ -290,6 +349,18 @@ export class KeyReads {
       return prepared === undefined ? stream(call, headers) : prepared.send(call.response, headers);
     };
   }
+}
+
+/**
+ * Tells pairs apart without a costly hash. A put raises the newest index, and without one they can
+ * only get shorter. The checksum is for a store that was restored.
+ */
+function digestOfPairs(newest: number, length: number, checksum: number): string {
+  return `${newest}-${length}-${checksum}`;
+}
+
+function idOf(name: string): string {
+  return hash("sha256", name, "base64");
 }
 
 function isFolder({ form }: KeyRead): boolean {

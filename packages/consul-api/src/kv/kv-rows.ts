@@ -86,14 +86,11 @@ export function withoutHolder(entry: StoredEntry): StoredEntry | undefined {
 /** A key as Consul's API has it. Written by hand, as `Flags` has 64 bits. */
 export function encodePair(key: string, entry: StoredEntry): string {
   const { value, flags, lockIndex, holder, createRevision, modRevision } = entry;
-  const bytes = Buffer.from(value.buffer, value.byteOffset, value.length);
-  const rest = {
-    Key: key,
-    Value: value.length === 0 ? null : bytes.toString("base64"),
-    LockIndex: lockIndex,
-    Session: holder?.id,
-    CreateIndex: createRevision,
-    ModifyIndex: modRevision,
-  };
-  return `{"Flags":${BigInt(flags)},${JSON.stringify(rest).slice(1)}`;
+  const text = value.length === 0 ? "null" : `"${value.toBase64()}"`;
+  const session = holder === undefined ? "" : `"Session":${JSON.stringify(holder.id)},`;
+  return (
+    `{"Flags":${flags === "0" ? flags : BigInt(flags)},"Key":${JSON.stringify(key)},` +
+    `"Value":${text},"LockIndex":${lockIndex},${session}` +
+    `"CreateIndex":${createRevision},"ModifyIndex":${modRevision}}`
+  );
 }

@@ -1,14 +1,15 @@
 /**
  * Runs Consul's operations on keys. A quorum confirms the rows that they name, and they are played
  * on those. So a refusal, or a write of what is there, rests on a quorum too. Changes are committed
- * if the rows are still the same; otherwise all of it begins again.
+ * if the rows are still the same; otherwise all of it begins again. A plain put needs no row, and
+ * is tried at once.
  */
 import { EtcdError } from "@quorate/client";
 import { HttpError } from "@quorate/http";
 import type { Caller } from "../acl/caller.ts";
 import type { Patience } from "../reads/patience.ts";
 import { Turns } from "../reads/turns.ts";
-import { type Basis, commit } from "./commit.ts";
+import { type Basis, commit, isPlainPut, putUnread } from "./commit.ts";
 import {
   type Changes,
   Draft,
@@ -50,6 +51,7 @@ export interface KvRequest {
 }
 
 const maxUnderWay = 4_096;
+const succeeded = { errors: [], hasUnknownSession: false };
 
 /** The transactions of one agent. */
 export class KvTransactions {
@@ -70,27 +72,50 @@ export class KvTransactions {
   }
 
   /** Runs all operations or none. @throws HttpError 429, errors of the store. */
-  async run(operations: readonly KvOperation[], request: KvRequest): Promise<KvOutcome> {
+  run(operations: readonly KvOperation[], request: KvRequest): Promise<KvOutcome> {
+    const key = operations.find((each) => !isRead(each))?.key;
+    const own = { ...request, isStale: request.isStale && key === undefined };
+    return this.#inTurn(key, request, () => this.#play(operations, own));
+  }
+
+  /** Runs one operation whose result nobody reads. @throws As {@link KvTransactions.run}. */
+  change(operation: KvOperation, request: KvRequest): Promise<Omit<KvOutcome, "results">> {
+    if (!isPlainPut(operation)) return this.run([operation], request);
+    const { key, value } = operation;
+    return this.#inTurn(key, request, async () => {
+      const isDone = await this.#rights.use(request.caller, ({ client }) =>
+        putUnread(client, this.#rows.keyOf("kv", key), value, request.patience.call),
+      );
+      return isDone ? succeeded : await this.#play([operation], request);
+    });
+  }
+
+  /** @param key - The first that the work changes. */
+  async #inTurn<Result>(
+    key: string | undefined,
+    { patience }: KvRequest,
+    work: () => Promise<Result>,
+  ): Promise<Result> {
     if (this.#underWay >= maxUnderWay)
       throw new HttpError(429, `More than ${maxUnderWay} changes of keys are under way`);
-    const key = operations.find((each) => !isRead(each))?.key;
     const turns = (key === undefined ? undefined : this.#turns.get(key)) ?? new Turns(1);
     if (key !== undefined) this.#turns.set(key, turns);
     this.#underWay += 1;
     try {
-      const own = { ...request, isStale: request.isStale && key === undefined };
-      return await turns.run(request.patience.call.signal, async () => {
-        for (;;) {
-          const outcome = await this.#rights.use(own.caller, (access) =>
-            this.#attempt(operations, own, access),
-          );
-          if (outcome !== undefined) return outcome;
-        }
-      });
+      return await turns.run(patience.call.signal, work);
     } finally {
       this.#underWay -= 1;
       if (key !== undefined && turns.isIdle && this.#turns.get(key) === turns)
         this.#turns.delete(key);
+    }
+  }
+
+  async #play(operations: readonly KvOperation[], request: KvRequest): Promise<KvOutcome> {
+    for (;;) {
+      const outcome = await this.#rights.use(request.caller, (access) =>
+        this.#attempt(operations, request, access),
+      );
+      if (outcome !== undefined) return outcome;
     }
   }
 

@@ -41,6 +41,8 @@ export class SessionSweeper {
   readonly #suspects = new Set<string>();
   /** Sessions whose keys may not be free yet. */
   readonly #ended = new Set<string>();
+  /** Sessions that this agent is ending, and whose keys it frees next. */
+  readonly #ending = new Set<string>();
   #isScanDue = true;
   #running: Promise<void> | undefined;
   #next: Promise<void> | undefined;
@@ -104,10 +106,19 @@ export class SessionSweeper {
   }
 
   /** Ends a session, and frees its keys if this agent can. @throws Errors of the store. */
-  async end(id: string, patience: Patience): Promise<void> {
-    await this.#parts.sessions.remove(id, patience.call);
-    // The session has ended in any case, and readers know what that means for its keys.
-    await this.#freeKeys(id, patience).catch(() => this.#ended.add(id));
+  async end(session: StoredSession, patience: Patience): Promise<void> {
+    const { id } = session;
+    this.#ending.add(id);
+    try {
+      await this.#parts.sessions.remove(session, patience.call);
+      // The session has ended in any case, and readers know what that means for its keys.
+      await this.#freeKeys(id, patience).catch(() => this.#ended.add(id));
+    } catch (error) {
+      this.#ended.add(id);
+      throw error;
+    } finally {
+      this.#ending.delete(id);
+    }
   }
 
   /** Must be told of each change of the sessions in memory. */
@@ -119,7 +130,8 @@ export class SessionSweeper {
           checks.delete(check);
       if (checks?.size === 0) this.#dependents.delete(previous.node);
       const isOurs = previous.node === this.#parts.node || this.#parts.deputy.isOwner;
-      if (next === undefined && isOurs) this.#note(this.#ended, previous.id, previous.node);
+      if (next === undefined && isOurs && !this.#ending.has(previous.id))
+        this.#note(this.#ended, previous.id, previous.node);
     }
     if (next === undefined) return;
     const checks = this.#dependents.getOrInsert(next.node, new Map());
@@ -161,7 +173,8 @@ export class SessionSweeper {
     // The session may be newer than what this agent knows of its checks.
     if (suspects.length > 0) await catalog.sync(5_000);
     await this.#workOff(this.#suspects, suspects, async (id, patience) => {
-      if (isFailing(id)) await this.end(id, patience);
+      const session = sessions.known(id);
+      if (session !== undefined && this.#isFailing(session)) await this.end(session, patience);
     });
     await this.#workOff(this.#ended, [...this.#ended], (id, patience) =>
       this.#freeKeys(id, patience),

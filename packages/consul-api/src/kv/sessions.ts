@@ -6,7 +6,14 @@
  * deputy mirrors all. Ids of 0.2.0 and of an import are random throughout, and lie beside the mark.
  */
 import { createHash } from "node:crypto";
-import { type CallOptions, type KeyValue, LeaseLostError, Mirror } from "@quorate/client";
+import {
+  type CallOptions,
+  EtcdError,
+  type KeyValue,
+  LeaseLostError,
+  Mirror,
+  toText,
+} from "@quorate/client";
 import { HttpError } from "@quorate/http";
 import type { Random } from "@quorate/platform";
 import { type Catalog, catalogParts } from "@quorate/registry";
@@ -14,6 +21,7 @@ import { z } from "zod";
 import { type Span, spanBelow, spanOf } from "../acl/spans.ts";
 import type { Patience } from "../reads/patience.ts";
 import type { Holder, KvRows } from "./kv-rows.ts";
+import { readShared } from "./shared-reads.ts";
 import type { Snapshot } from "./snapshot.ts";
 
 /** A session as it is stored. */
@@ -156,14 +164,20 @@ export class Sessions {
   }
 
   /** Asks a quorum. */
-  async read(id: string, call: CallOptions): Promise<StoredSession | undefined> {
-    return this.parse(await this.#catalog.client.get(this.#rows.keyOf("sessions", id), call));
+  async read(id: string, call: Patience["call"]): Promise<StoredSession | undefined> {
+    const { rows } = await readShared(
+      this.#catalog.client,
+      [this.#rows.keyOf("sessions", id)],
+      call,
+    );
+    return this.parse(rows[0]);
   }
 
   /**
    * Finds which of the sessions that hold keys in a snapshot had ended at the snapshot's revision.
    */
   async endedAmong(ids: readonly string[], snapshot: Snapshot): Promise<ReadonlySet<string>> {
+    if (ids.length === 0) return new Set();
     const isBehind = (this.#mirror?.revision ?? 0) < snapshot.revision;
     const doubtful = [...new Set(ids)].filter((id) => isBehind || !this.#byId.has(id));
     const keyOf = (id: string): string => this.#rows.keyOf("sessions", id);
@@ -210,19 +224,21 @@ export class Sessions {
   }
 
   /** Deletes a session's row and its lease. */
-  async remove(id: string, call: CallOptions): Promise<void> {
+  async remove({ id, lease }: StoredSession, call: CallOptions): Promise<void> {
     const { client } = this.#catalog;
     const key = this.#rows.keyOf("sessions", id);
-    const { previous } = await client.delete(key, { ...call, previous: true });
-    const lease = previous[0]?.lease ?? 0n;
-    if (lease === 0n) return;
-    try {
-      // Whoever wrote the row may have given it a lease that others depend on.
-      const { keys } = await client.lease.timeToLive(lease, { ...call, keys: true });
-      if (keys.length === 0) await client.lease.revoke(lease, call);
-    } catch {
-      // The session has ended, and its lease will.
+    if (lease !== 0n) {
+      try {
+        // Whoever wrote the row may have given it a lease that others depend on.
+        const { keys } = await client.lease.timeToLive(lease, { ...call, keys: true });
+        if (keys.length === 1 && keys.every((each) => toText(each) === key))
+          return void (await client.lease.revoke(lease, call));
+      } catch (error) {
+        // The row can go without its lease, which then expires.
+        if (!(error instanceof EtcdError) || error.isOutcomeUnknown) throw error;
+      }
     }
+    await client.delete(key, call);
   }
 
   /** Why a session cannot live, by the catalog in memory; undefined if it can. */

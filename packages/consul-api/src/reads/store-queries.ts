@@ -60,6 +60,8 @@ const checkMillis = 2_000;
 const restMillis = 100;
 /** Most different results that are being read, and most that are waited for. */
 const maxResults = 10_000;
+/** Why a wait ends. Without a reason, each `abort` would make an exception with a stack. */
+const over = "over";
 
 /** Serves {@link StoreQuery}s. */
 export class StoreQueries {
@@ -139,7 +141,7 @@ export class StoreQueries {
 
   #end(name: string, group: Group): void {
     if (this.#groups.get(name) === group) this.#groups.delete(name);
-    group.ended.abort();
+    group.ended.abort(over);
   }
 
   /** Resolves with the first result that differs, or when the signal aborts. */
@@ -148,9 +150,9 @@ export class StoreQueries {
     const { timers } = client.runtime;
     for (let view = first; !ended.aborted; await sleep(timers, restMillis, ended)) {
       const round = new AbortController();
-      const stopListening = onAbort(ended, () => round.abort());
+      const stopListening = onAbort(ended, () => round.abort(over));
       try {
-        view.follow(() => round.abort(), round.signal, request.wish.known);
+        view.follow(() => round.abort(over), round.signal, request.wish.known);
         for (let isQuiet = true; isQuiet;) {
           isQuiet = await sleep(timers, checkMillis, round.signal);
           const isDoubtful =
@@ -161,7 +163,7 @@ export class StoreQueries {
         }
       } finally {
         stopListening();
-        round.abort();
+        round.abort(over);
       }
     }
     return first;

@@ -1,5 +1,5 @@
 /** `/v1/kv` and `/v1/txn`. Every response rests on a quorum, unless the client says `stale`. */
-import { HttpError, readBody, respondWithJson, type Route } from "@quorate/http";
+import { HttpError, PreparedResponse, readBody, respondWithJson, type Route } from "@quorate/http";
 import { z } from "zod";
 import { type Caller, requireAccess, requireTree } from "../acl/caller.ts";
 import { bodyLimits, fields, parseJson, parseWith, text } from "../consul-json.ts";
@@ -16,21 +16,16 @@ const maxOperations = 128;
 /** A transaction with more may read many megabytes, and waits for its turn. */
 const fewOperations = 8;
 
+const isPrepared = true;
+const [written, refused] = [verdictOf("true"), verdictOf("false")];
+
 /** The routes of keys. */
 export function kvRoutes(context: Context): readonly Route[] {
   return [
-    api(context, "GET", "/kv/*", (call) => readKeys(context, call)),
+    api(context, "GET", "/kv/*", (call) => readKeys(context, call), { isPrepared }),
     // Consul redirects this to `/kv/`.
     api(context, "GET", "/kv", (call) => readKeys(context, call)),
-    api(context, "PUT", "/kv/*", async (call) => {
-      const { query } = call;
-      const given = (["cas", "acquire", "release"] as const).filter((name) => query.has(name));
-      if (given.length > 1) throw new HttpError(400, `Conflicting flags: ${given.join(", ")}`);
-      const verb = ({ cas: "cas", acquire: "lock", release: "unlock", none: "set" } as const)[
-        given[0] ?? "none"
-      ];
-      await writeKey(context, call, verb, await readAtMost(call, maxValueBytes));
-    }),
+    api(context, "PUT", "/kv/*", (call) => putKey(context, call), { isPrepared }),
     api(context, "DELETE", "/kv/*", (call) => {
       if (call.query.has("recurse") && call.query.has("cas"))
         throw new HttpError(400, "Conflicting flags: recurse, cas");
@@ -43,6 +38,19 @@ export function kvRoutes(context: Context): readonly Route[] {
     }),
     api(context, "PUT", "/txn", (call) => transact(context, call)),
   ];
+}
+
+function verdictOf(json: string): PreparedResponse {
+  return new PreparedResponse(200, { "Content-Type": "application/json" }, Buffer.from(json));
+}
+
+async function putKey(context: Context, call: ApiCall): Promise<void> {
+  const given = (["cas", "acquire", "release"] as const).filter((name) => call.query.has(name));
+  if (given.length > 1) throw new HttpError(400, `Conflicting flags: ${given.join(", ")}`);
+  const verb = ({ cas: "cas", acquire: "lock", release: "unlock", none: "set" } as const)[
+    given[0] ?? "none"
+  ];
+  await writeKey(context, call, verb, await readAtMost(call, maxValueBytes));
 }
 
 function readKeys({ storeQueries, keySpace }: Context, call: ApiCall): Promise<void> {
@@ -85,12 +93,12 @@ async function writeKey(
   };
   permit(caller, operation);
   const { errors, hasUnknownSession } = await withPatience(catalog, clientLeft(call), (patience) =>
-    keySpace.transactions.run([operation], { caller, patience, isStale: false }),
+    keySpace.transactions.change(operation, { caller, patience, isStale: false }),
   );
   const [error] = errors;
   if (error !== undefined && hasUnknownSession)
     throw new HttpError(500, error.What, { isFailure: false });
-  respondWithJson(response, 200, error === undefined);
+  (error === undefined ? written : refused).send(response);
 }
 
 const number = z.union([z.string(), z.number()]).default(0).transform(String);
@@ -148,14 +156,14 @@ async function transact({ catalog, keySpace }: Context, call: ApiCall): Promise<
   );
 }
 
-async function* toJson({ results }: KvOutcome): AsyncGenerator<string, void, undefined> {
+async function* toJson({ results }: KvOutcome): AsyncGenerator<Uint8Array, void, undefined> {
   let comma = "";
-  yield '{"Results":[';
+  yield Buffer.from('{"Results":[');
   for await (const [key, entry] of results) {
-    yield `${comma}{"KV":${encodePair(key, entry)}}`;
+    yield Buffer.from(`${comma}{"KV":${encodePair(key, entry)}}`);
     comma = ",";
   }
-  yield '],"Errors":null}';
+  yield Buffer.from('],"Errors":null}');
 }
 
 function permit(caller: Caller, operation: KvOperation): void {

@@ -45,8 +45,8 @@ export function sessionRoutes(context: Context): readonly Route[] {
       if (session !== undefined && (await sessions.renew(session, call))) return [shapeOf(session)];
       throw new HttpError(404, `Session id '${id}' not found`);
     }),
-    change("/session/destroy/*", async (id, session, patience) => {
-      if (session !== undefined) await sweeper.end(id, patience);
+    change("/session/destroy/*", async (_id, session, patience) => {
+      if (session !== undefined) await sweeper.end(session, patience);
       return true;
     }),
     get("/session/info/*", (id) => ({ spans: [sessions.spanOf(id)], isOne: true })),
