@@ -215,8 +215,13 @@ export async function startVmagent(
 
 /** Sums all series of a metric that a program shows about itself. */
 async function sumOf(url: string, metric: string): Promise<number> {
-  const lines = (await (await fetch(`${url}/metrics`)).text()).split("\n");
-  return lines
+  return sumIn(await (await fetch(`${url}/metrics`)).text(), metric);
+}
+
+/** Sums all series of a metric in the text of `/metrics`. */
+export function sumIn(text: string, metric: string): number {
+  return text
+    .split("\n")
     .filter((line) => line.startsWith(metric))
     .reduce((sum, line) => sum + Number(line.split(" ").at(-1)), 0);
 }

@@ -1,6 +1,7 @@
 /** A receiver of remote write that counts what it gets. */
 import { once } from "node:events";
-import { createServer } from "node:http";
+import { createServer, type RequestListener, type Server } from "node:http";
+import { createServer as createTlsServer, Server as TlsServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import protobuf from "protobufjs";
 import { uncompressSync } from "snappy";
@@ -8,6 +9,14 @@ import { summedPrefix } from "../../support/traffic/mix.ts";
 
 /** A series begins with its name, after three tags, three lengths and `__name__`. */
 const nameOffset = 14;
+
+/** How a receiver differs from a plain one. */
+export interface ReceiverKind {
+  /** The certificate and its key. @default it has no TLS */
+  readonly tls?: { readonly cert: string; readonly key: string };
+  /** Further headers of its responses. */
+  readonly headers?: Readonly<Record<string, string>>;
+}
 
 export class Receiver {
   /** How many samples it has got, apart from the sums of the mix. */
@@ -17,24 +26,33 @@ export class Receiver {
    * risen.
    */
   readonly sums = new Map<string, { readonly value: number; readonly rises: number }>();
-  readonly #server = createServer((request, response) => {
-    request.toArray().then(
-      (chunks) => {
-        this.#count(uncompressSync(Buffer.concat(chunks)) as Buffer);
-        response.writeHead(204).end();
-      },
-      () => response.destroy(),
-    );
-  });
+  readonly #server: Server;
 
-  static async start(): Promise<Receiver> {
-    const receiver = new Receiver();
+  private constructor({ tls, headers }: ReceiverKind) {
+    const receive: RequestListener = (request, response) => {
+      request.toArray().then(
+        (chunks) => {
+          const before = this.samples;
+          if (chunks.length > 0) this.#count(uncompressSync(Buffer.concat(chunks)) as Buffer);
+          if (request.headers["content-type"]?.includes("write.v2"))
+            response.setHeader("X-Prometheus-Remote-Write-Samples-Written", this.samples - before);
+          response.writeHead(204, headers).end();
+        },
+        () => response.destroy(),
+      );
+    };
+    this.#server = tls === undefined ? createServer(receive) : createTlsServer(tls, receive);
+  }
+
+  static async start(kind: ReceiverKind = {}): Promise<Receiver> {
+    const receiver = new Receiver(kind);
     await once(receiver.#server.unref().listen(0, "127.0.0.1"), "listening");
     return receiver;
   }
 
   get url(): string {
-    return `http://127.0.0.1:${(this.#server.address() as AddressInfo).port}/api/v1/write`;
+    const scheme = this.#server instanceof TlsServer ? "https" : "http";
+    return `${scheme}://127.0.0.1:${(this.#server.address() as AddressInfo).port}/api/v1/write`;
   }
 
   close(): void {
@@ -45,7 +63,9 @@ export class Receiver {
     const reader = new protobuf.Reader(request);
     const prefix = Buffer.from(summedPrefix);
     while (reader.pos < reader.len) {
-      const isSeries = reader.uint32() === 0x0a;
+      // A series is field 1 in remote write 1.0, and field 5 in 2.0.
+      const field = reader.uint32() >> 3;
+      const isSeries = field === 1 || field === 5;
       const end = reader.uint32() + reader.pos;
       const begin = reader.pos;
       const isSum = prefix.every((byte, at) => request[begin + nameOffset + at] === byte);
@@ -56,6 +76,7 @@ export class Receiver {
         const at = reader.pos;
         reader.skip(length);
         if (tag === 0x0a) labelsEnd = reader.pos;
+        if (field === 1 && tag === 0x22) this.samples += 1; // A native histogram
         if (tag !== 0x12) continue;
         const value = request[at] === 0x09 ? request.readDoubleLE(at + 1) : 0;
         if (isSum) this.#keep(request.toString("latin1", begin, labelsEnd), value);

@@ -29,12 +29,17 @@ export class SeriesLoad {
   readonly requests: number;
   readonly #name: string;
   readonly #services: number;
+  readonly #firstPod: number;
   readonly #random = new SeededRandom(1n);
   /** The requests are encoded once, since that takes longer than to aggregate them. */
   readonly #encoded: { readonly bytes: Buffer; readonly ends: Uint32Array }[] = [];
 
-  /** @param count - Of series; a multiple of {@link requestSeries}. */
-  constructor(name: string, count: number) {
+  /**
+   * @param count - Of series; a multiple of {@link requestSeries}.
+   * @param firstPod - The number from which the names and addresses of pods are derived.
+   */
+  constructor(name: string, count: number, firstPod = 0) {
+    this.#firstPod = firstPod;
     this.requests = count / requestSeries;
     this.#name = name;
     this.#services = Math.ceil(count / podSeries / servicePods);
@@ -110,12 +115,38 @@ export class SeriesLoad {
     return writer.finish();
   }
 
-  #encode(request: number, generation: number): void {
-    const samples = this.#podsOf(request, generation).flatMap((pod) =>
-      ownLabels.map((own) => {
-        return { labels: { __name__: this.#name, ...pod, ...own }, atMillis: Date.now(), value: 0 };
-      }),
+  /** The request of {@link SeriesLoad.otlp} as JSON. */
+  otlpJson(request: number, scrape: number): Uint8Array {
+    const attributesOf = (labels: Labels): readonly object[] =>
+      Object.entries(labels).map(([key, stringValue]) => ({ key, value: { stringValue } }));
+    const dataPoints = ownLabels.map((labels, index) => ({
+      attributes: attributesOf(labels),
+      startTimeUnixNano: `${Math.floor(performance.timeOrigin)}000000`,
+      timeUnixNano: `${Date.now()}000000`,
+      asDouble: valueOf(index, scrape),
+    }));
+    const sum = { dataPoints, aggregationTemporality: 2, isMonotonic: true };
+    const scopes = JSON.stringify([{ metrics: [{ name: this.#name, sum }] }]);
+    const resources = this.#podsOf(request).map((pod) => {
+      const { service = "", instance = "", job: _, ...rest } = pod;
+      const ids = { "service.name": service, "service.instance.id": instance };
+      const resource = JSON.stringify({ attributes: attributesOf({ ...ids, ...rest }) });
+      return `{"resource":${resource},"scopeMetrics":${scopes}}`;
+    });
+    return Buffer.from(`{"resourceMetrics":[${resources.join()}]}`);
+  }
+
+  /** The labels of each series in a request. */
+  labelsOf(request: number, generation = 0): readonly Labels[] {
+    return this.#podsOf(request, generation).flatMap((pod) =>
+      ownLabels.map((own) => ({ __name__: this.#name, ...pod, ...own })),
     );
+  }
+
+  #encode(request: number, generation: number): void {
+    const samples = this.labelsOf(request, generation).map((labels) => {
+      return { labels, atMillis: Date.now(), value: 0 };
+    });
     const bytes = Buffer.from(encodeSamples(samples));
     const reader = new protobuf.Reader(bytes);
     const ends = Uint32Array.from(samples, () => reader.skipType(reader.uint32() & 7).pos);
@@ -125,7 +156,7 @@ export class SeriesLoad {
   #podsOf(request: number, generation = 0): readonly Labels[] {
     const count = requestSeries / podSeries;
     return Array.from({ length: count }, (_, index) => {
-      const pod = (generation * this.requests + request) * count + index;
+      const pod = this.#firstPod + (generation * this.requests + request) * count + index;
       const number = (request * count + index) % this.#services;
       const service = `checkout-${suffixOf(number, 5)}`;
       return {
@@ -139,6 +170,7 @@ export class SeriesLoad {
   }
 }
 
-function valueOf(index: number, scrape: number): number {
+/** The value of the series at an index of a request. */
+export function valueOf(index: number, scrape: number): number {
   return 1_000 + 29 * index + scrape * (index % 13);
 }

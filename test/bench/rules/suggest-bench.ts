@@ -17,7 +17,7 @@ const quoratectl = fileURLToPath(new URL("../../../node_modules/.bin/quoratectl"
 const reportPeak =
   'data:text/javascript,process.on("exit", () => { const used = process.resourceUsage(); ' +
   'console.error("\\npeak", used.maxRSS, used.userCPUTime + used.systemCPUTime); })';
-const seriesPerPod = 500;
+export const seriesPerPod = 500;
 const serviceCount = 40;
 const ownMetricCount = 50;
 const bounds = ["0.005", "0.01", "0.05", "0.1", "0.5", "1", "5", "+Inf"];
@@ -126,7 +126,8 @@ async function row(title: string, total: number, words: readonly string[]): Prom
   ].join(",");
 }
 
-function* pages(podCount: number): Generator<string> {
+/** The series of so many pods, as `/metrics` shows them. */
+export function* pages(podCount: number): Generator<string> {
   const lineOf = ({ __name__: name, ...labels }: Labels): string => {
     const pairs = Object.entries(labels).map(([label, value]) => `${label}="${value}"`);
     return `${name}{${pairs.join()}} 1\n`;
@@ -147,7 +148,7 @@ function ownNames(service: number): readonly string[] {
 }
 
 /** Each service reads the shared metrics and most of its own, some of them pod by pod. */
-function expressions(): readonly string[] {
+export function expressions(): readonly string[] {
   return Array.from({ length: serviceCount }, (_, service) => {
     const job = `{job="shop/service-${service}"}`;
     const own = ownNames(service)

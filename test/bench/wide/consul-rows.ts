@@ -37,7 +37,7 @@ const serviceSize = 10;
 const parse = ({ body }: Answer) => JSON.parse(String(body));
 
 /** Starts an empty agent and its member, or Consul. */
-export async function startApi(
+async function startApi(
   { isOurs }: Pick<Setting, "isOurs">,
   stack: AsyncDisposableStack,
   hasTokens = false,
@@ -89,9 +89,8 @@ interface Keys extends Api {
   key(): string;
 }
 
-async function startKeys(setting: Setting, stack: AsyncDisposableStack): Promise<Keys> {
-  const { size, random } = setting;
-  const api = await startApi(setting, stack);
+/** Gives an API `size` keys of 256 bytes. */
+export async function withKeys(api: Api, { size, random }: Setting): Promise<Keys> {
   const keys = times(size, (at) => `settings/${textOf(random, 8)}/${at}`);
   const value = textOf(random, 256);
   const batches = times(size / 25, (at) => keys.slice(25 * at, 25 * at + 25));
@@ -337,7 +336,12 @@ async function probing(api: Api, { size, isQuick }: Setting, kind: "HTTP" | "TCP
 
 /** The stages of discovery. */
 export const consulStages = [
-  stage({ beside: "Consul", size: 1_000, start: startKeys, rows: keyRows }),
+  stage({
+    beside: "Consul",
+    size: 1_000,
+    start: async (setting, stack) => withKeys(await startApi(setting, stack), setting),
+    rows: keyRows,
+  }),
   stage({ beside: "Consul", size: 500, start: startCatalog, rows: catalogRows }),
   stage({ beside: "Consul", size: 30, start: startHost, rows: hostRows }),
   stage({

@@ -27,8 +27,11 @@ export interface Plan {
 }
 
 const rowMillis = 300_000;
-/** V8 needs this many times a measurement to compile what runs often. Go needs less than one. */
-const warmUpFactor = 3;
+/**
+ * The length of a warm-up, in measurements. V8 needs long to compile what runs often, most of all
+ * in a new process, while the peers come compiled.
+ */
+const warmUps = { first: 16, later: 3, peer: 0.5 };
 
 /** Yields an outcome for each of the names. A row that fails does not stop the next. */
 export async function* measureStage(
@@ -44,14 +47,14 @@ export async function* measureStage(
   });
   await Promise.allSettled(starts);
   for (const name of names) {
-    const side = async (at: number, warmSeconds: number): Promise<Cost> => {
+    const side = async (at: number, warmUp: number): Promise<Cost> => {
       const prepare = (await starts[at]) ?? assert.fail();
-      return await measure(await prepare(name), warmSeconds, plan.seconds);
+      return await measure(await prepare(name), warmUp * plan.seconds, plan.seconds);
     };
     const both = async (): Promise<Outcome> => {
-      const first = side(0, warmUpFactor * plan.seconds);
+      const first = side(0, name === names[0] && !plan.isQuick ? warmUps.first : warmUps.later);
       if (!stage.isPaced) await first;
-      const [ours, theirs] = await Promise.all([first, side(1, plan.seconds / 2)]);
+      const [ours, theirs] = await Promise.all([first, side(1, warmUps.peer)]);
       return { name, size, ours, theirs };
     };
     yield await within(rowMillis, name, both()).catch((error: unknown) => {

@@ -50,7 +50,7 @@ export interface Answer {
 const reuse = { keepAlive: true, timeout: 4_000, maxFreeSockets: 4_096 };
 const agents = { plain: new Agent(reuse), tls: new TlsAgent({ ...reuse, ca: certificate.cert }) };
 
-/** Sends a request; an object is sent as JSON. @throws Error for a status from 300 on */
+/** Sends a request; an object is sent as JSON. @throws Error whose cause is a status from 300 on */
 export function send(
   method: string,
   url: string,
@@ -67,7 +67,12 @@ export function send(
         const { statusCode = 0 } = response;
         const whole = Buffer.concat(chunks);
         if (statusCode < 300) resolve({ headers: response.headers, body: whole });
-        else reject(new Error(`${method} ${url}: ${statusCode} ${whole.subarray(0, 300)}`));
+        else
+          reject(
+            new Error(`${method} ${url}: ${statusCode} ${whole.subarray(0, 300)}`, {
+              cause: statusCode,
+            }),
+          );
       });
     })
       .on("error", reject)

@@ -26,7 +26,7 @@ export interface Work {
   /** Works like `settle`, but comes after the measurement. */
   check?(units: number): Promise<unknown>;
   /** The numbers of steps. @default as many as fill a budget of processor time */
-  readonly steps?: { readonly warm: number; readonly measured: number };
+  readonly steps?: { readonly warm: number; readonly measured?: number };
   /** @default that of the stage's programs */
   readonly meter?: Meter;
 }

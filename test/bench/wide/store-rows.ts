@@ -11,9 +11,10 @@ import { type Answer, countIn, send, startMember } from "./programs.ts";
 import { calls, inLanes, type Row, type Setting, stage, textOf, times } from "./stage.ts";
 
 /** A member with `size` keys of 256 bytes below {@link folder}. */
-interface Store {
+export interface Store {
   readonly meter: Meter;
   readonly stack: AsyncDisposableStack;
+  readonly pid: number;
   readonly endpoint: string;
   readonly client: Client;
   readonly value: Buffer;
@@ -30,12 +31,16 @@ const { kv, lease, auth } = services;
 const folder = Buffer.from("keys/");
 const base64 = (bytes: Uint8Array | string): string => Buffer.from(bytes).toString("base64");
 
-async function start({ isOurs, size, random }: Setting, stack: AsyncDisposableStack) {
+/** Starts a member of Quorate or etcd, and fills it. */
+export async function startStore(
+  { isOurs, size, random }: Setting,
+  stack: AsyncDisposableStack,
+): Promise<Store> {
   const { endpoint, pid } = await startMember(isOurs, stack);
   const connection = stack.adopt(await GrpcConnection.connect(endpoint), (own) => own.close());
   const keys = times(size, (at) => Buffer.from(`${folder}${textOf(random, 8)}/${at}`));
   const store: Store = {
-    ...{ meter: meterOf([pid]), stack, endpoint },
+    ...{ meter: meterOf([pid]), pid, stack, endpoint },
     client: stack.use(connect({ endpoints: endpoint, defaultDeadlineMillis: 60_000 })),
     value: Buffer.from(textOf(random, 256)),
     key: () => random.pick(keys),
@@ -270,7 +275,7 @@ const reader = { name: "reader", password: "a password" };
 
 /** Starts a store with users. The reader's role has a permission for each hundred keys. */
 async function startWithUsers(setting: Setting, stack: AsyncDisposableStack): Promise<Store> {
-  const store = await start(setting, stack);
+  const store = await startStore(setting, stack);
   const { grpc } = store;
   await grpc(auth.roleAdd, { name: "reader" });
   for (const prefix of [
@@ -328,6 +333,6 @@ const userRows: readonly Row<Store>[] = [
 
 /** The stages of the store. */
 export const storeStages = [
-  stage({ beside: "etcd", size: 1_000, start, rows }),
+  stage({ beside: "etcd", size: 1_000, start: startStore, rows }),
   stage({ beside: "etcd", size: 1_000, start: startWithUsers, rows: userRows }),
 ];

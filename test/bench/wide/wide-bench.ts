@@ -4,6 +4,14 @@ import { loadavg } from "node:os";
 import { dirname } from "node:path";
 import type { BenchOptions } from "../options.ts";
 import { digits } from "../table.ts";
+import { adviceStages } from "./advice-rows.ts";
+import { commandStages } from "./command-rows.ts";
+import { consoleStages } from "./console-rows.ts";
+import { inputStages } from "./input-rows.ts";
+import { libraryStages } from "./library-rows.ts";
+import { programStages } from "./program-rows.ts";
+import { receiverStages } from "./receiver-rows.ts";
+import { ruleStages } from "./rule-rows.ts";
 import { consulStages } from "./consul-rows.ts";
 import { measureStage, type Outcome } from "./measure.ts";
 import { programsFolder } from "./programs.ts";
@@ -11,11 +19,22 @@ import { inLanes, type Stage } from "./stage.ts";
 import { storeStages } from "./store-rows.ts";
 import { tableOf, verdictOf, worstFirst } from "./verdict.ts";
 
-/** All stages, in the order in which they run. */
-export const stages: readonly Stage[] = [...storeStages, ...consulStages];
+/** All stages. Those that wait longest come first, so that the others fit in beside them. */
+export const stages: readonly Stage[] = [
+  ...ruleStages,
+  ...programStages,
+  ...storeStages,
+  ...consulStages,
+  ...libraryStages,
+  ...commandStages,
+  ...consoleStages,
+  ...inputStages,
+  ...receiverStages,
+  ...adviceStages,
+];
 
 /** How many stages wait for the real clock side by side. */
-const pacedLanes = 6;
+const pacedLanes = Number(process.env["WIDE_LANES"] ?? 10);
 
 /** Prints the table and writes the JSON. @returns Whether all rows could be measured. */
 export async function measureWide(options: BenchOptions, jsonPath: string): Promise<boolean> {
@@ -33,7 +52,7 @@ export async function measureWide(options: BenchOptions, jsonPath: string): Prom
   );
   for (const isPaced of [false, true]) {
     const own = runs.filter(({ stage }) => stage.isPaced === isPaced);
-    await inLanes(own, isPaced || isQuick ? pacedLanes : 1, async ({ stage, size }) => {
+    await inLanes(own, isPaced ? pacedLanes : 1, async ({ stage, size }) => {
       const names = chosenOf(stage).map(({ name }) => name);
       for await (const outcome of measureStage(stage, names, size, plan)) {
         outcomes.push(outcome);
@@ -60,6 +79,6 @@ export async function measureWide(options: BenchOptions, jsonPath: string): Prom
 
 function progressOf(outcome: Outcome): string {
   const title = `${Math.round(process.uptime())} s: ${outcome.name} at ${outcome.size}`;
-  if ("failure" in outcome) return `${title} has failed: ${outcome.failure}`;
+  if ("failure" in outcome) return `${title} has failed: ${outcome.failure.slice(0, 800)}`;
   return `${title}: ${digits(outcome.ours.micros)} us, beside ${digits(outcome.theirs.micros)}`;
 }

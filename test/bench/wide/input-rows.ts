@@ -1,0 +1,141 @@
+/** Each format in which samples reach the aggregator. One rule sums them. */
+import { once } from "node:events";
+import { connect as connectHttp2 } from "node:http2";
+import { connect } from "node:net";
+import assert from "node:assert/strict";
+import { zstdCompressSync } from "node:zlib";
+import { uncompressSync } from "snappy";
+import { freePorts } from "../../support/free-port.ts";
+import { podLabels, summed } from "../aggregator/contenders.ts";
+import { requestSeries, type SeriesLoad } from "../aggregator/series-load.ts";
+import { version2 } from "./encodings.ts";
+import { deliver, loadOf, type Relay, requestSteps, startRelay } from "./relay.ts";
+import { type Heading, type Row, type Setting, stage, times } from "./stage.ts";
+
+interface Inputs extends Relay {
+  readonly load: SeriesLoad;
+  readonly statsdPort: number;
+  readonly grpcPort: number;
+}
+
+/** Sends one request of a scrape. */
+type Sender = (request: number, scrape: number) => Promise<unknown>;
+
+/** On 127.0.0.1, a free port is reserved by a UDP socket. */
+const statsdHost = "127.0.0.2";
+
+async function start(setting: Setting, stack: AsyncDisposableStack, hasTls = false) {
+  const [statsdPort = 0, grpcPort = 0] = await freePorts(2);
+  const rule = { match: summed, interval: "1m", without: [...podLabels, "service.instance.id"] };
+  const ours = {
+    rules: { rules: [rule] },
+    flags: [
+      `--statsd-address=${statsdHost}:${statsdPort}`,
+      `--otlp-grpc-address=127.0.0.1:${grpcPort}`,
+    ],
+  };
+  const theirs = { rules: [{ ...rule, outputs: ["total"] }] };
+  const { isOurs } = setting;
+  const relay = await startRelay(isOurs, stack, { ...(isOurs ? ours : theirs), hasTls });
+  return { ...relay, load: loadOf(setting), statsdPort, grpcPort };
+}
+
+function version1({ write, load }: Inputs): Sender {
+  return (request, scrape) => write(load.remoteWrite(request, scrape));
+}
+
+function otlp({ url, isOurs, load }: Inputs, format: "x-protobuf" | "json" = "x-protobuf"): Sender {
+  const path = `${url}${isOurs ? "" : "/opentelemetry"}/v1/metrics`;
+  return (request, scrape) => {
+    const body = format === "json" ? load.otlpJson(request, scrape) : load.otlp(request, scrape);
+    return deliver(path, body, { "content-type": `application/${format}` });
+  };
+}
+
+function otlpByGrpc({ stack, grpcPort, load }: Inputs): Sender {
+  const session = stack.adopt(connectHttp2(`http://127.0.0.1:${grpcPort}`), (own) => own.destroy());
+  session.on("error", () => undefined);
+  return async (request, scrape) => {
+    const message = load.otlp(request, scrape);
+    const head = Buffer.alloc(5);
+    head.writeUInt32BE(message.length, 1);
+    const stream = session.request({
+      ":method": "POST",
+      ":path": "/opentelemetry.proto.collector.metrics.v1.MetricsService/Export",
+      ...{ "content-type": "application/grpc", te: "trailers" },
+    });
+    stream.resume().end(Buffer.concat([head, message]));
+    const [trailers] = await once(stream, "trailers");
+    assert.equal(trailers["grpc-status"], "0");
+  };
+}
+
+function statsd({ stack, statsdPort, load }: Inputs): Sender {
+  const socket = stack.adopt(connect(statsdPort, statsdHost), (own) => void own.destroy());
+  socket.on("error", () => undefined);
+  const bodies = times(load.requests, (request) => load.statsd(request));
+  return (request) => new Promise((resolve) => socket.write(bodies[request] ?? "", resolve));
+}
+
+/** @param theirs - What the peer gets, if it lacks the format. */
+function row(heading: Omit<Heading, "unit">, ours: (to: Inputs) => Sender, theirs = ours) {
+  const work: Row<Inputs>["work"] = async (inputs, setting) => {
+    const sender = (setting.isOurs ? ours : theirs)(inputs);
+    const { requests } = inputs.load;
+    const before = await inputs.aggregated();
+    return {
+      step: (at) => sender(at % requests, Math.floor(at / requests)).then(() => requestSeries),
+      settle: (samples) => inputs.untilAggregated(before + samples),
+      steps: requestSteps(setting),
+    };
+  };
+  return { ...heading, unit: "sample", work };
+}
+
+const besideVersion1 = "vmagent, remote write 1.0";
+
+const rows = [
+  row({ name: "input-remote-write-1" }, version1),
+  row(
+    { name: "input-remote-write-2", beside: besideVersion1 },
+    ({ write, load }) => {
+      const encoders = times(load.requests, (request) => version2(load.labelsOf(request)));
+      const type = "application/x-protobuf;proto=io.prometheus.write.v2.Request";
+      return (request, scrape) =>
+        write(encoders[request]?.(scrape) ?? assert.fail(), { "content-type": type });
+    },
+    version1,
+  ),
+  row({ name: "input-zstd" }, ({ write, load }) => (request, scrape) => {
+    const plain = uncompressSync(Buffer.from(load.remoteWrite(request, scrape)));
+    const headers = { "content-encoding": "zstd", "x-victoriametrics-remote-write-version": "1" };
+    return write(zstdCompressSync(plain), headers);
+  }),
+  row(
+    { name: "input-tenants", beside: "vmagent, no tenants" },
+    ({ write, load }) =>
+      (request, scrape) =>
+        write(load.remoteWrite(request, scrape), { "x-scope-orgid": `team-${request % 4}` }),
+    version1,
+  ),
+  row({ name: "input-otlp-protobuf" }, otlp),
+  row({ name: "input-otlp-grpc", beside: "vmagent, OTLP by HTTP" }, otlpByGrpc, otlp),
+  row({ name: "input-statsd", beside: besideVersion1 }, statsd, version1),
+];
+
+const size = 4_000;
+
+/** The stages of the aggregator's inputs. */
+export const inputStages = [
+  stage({ beside: "vmagent", size, start, rows }),
+  stage({
+    ...{ beside: "vmagent", size },
+    start: (setting, stack) => start(setting, stack, true),
+    rows: [row({ name: "input-tls" }, version1)],
+  }),
+  stage({
+    ...{ beside: "our own protobuf", size },
+    start: (setting, stack) => start({ ...setting, isOurs: true }, stack),
+    rows: [row({ name: "input-otlp-json", required: 1.5 }, (to) => otlp(to, "json"), otlp)],
+  }),
+];

@@ -1,0 +1,70 @@
+/** Samples that pass through to each kind of receiver. */
+import { until } from "../../support/deadline.ts";
+import { requestSeries } from "../aggregator/series-load.ts";
+import { certificate } from "./programs.ts";
+import { loadOf, type Relay, type RelaySetup, requestSteps, startRelay } from "./relay.ts";
+import { type Setting, stage, type Work } from "./stage.ts";
+
+interface ReceiverRow {
+  readonly name: string;
+  readonly beside?: string;
+  readonly both?: RelaySetup;
+  readonly ours?: RelaySetup;
+  readonly theirs?: RelaySetup;
+}
+
+const rows: readonly ReceiverRow[] = [
+  { name: "receiver-remote-write-1" },
+  {
+    name: "receiver-remote-write-2",
+    beside: "vmagent, remote write 1.0",
+    ours: { flags: ["--remote-write-protocol=2.0"] },
+  },
+  {
+    name: "receiver-victoriametrics",
+    both: { receivers: [{ headers: { "X-Server-Hostname": "bench" } }] },
+  },
+  {
+    name: "receiver-tls-and-token",
+    both: { receivers: [{ tls: certificate }] },
+    ours: { flags: ["--remote-write-bearer-token=secret"] },
+    theirs: { flags: ["-remoteWrite.bearerToken=secret"] },
+  },
+  {
+    name: "receiver-sigv4",
+    beside: "vmagent, unsigned",
+    ours: {
+      flags: ["--remote-write-sigv4-region=eu-west-1"],
+      environment: {
+        ...{ AWS_ACCESS_KEY_ID: "bench", AWS_SECRET_ACCESS_KEY: "bench" },
+        AWS_EC2_METADATA_DISABLED: "true",
+      },
+    },
+  },
+  { name: "receiver-three-at-once", both: { receivers: [{}, {}, {}] } },
+];
+
+function passing({ write, receivers }: Relay, setting: Setting): Work {
+  const load = loadOf(setting);
+  return {
+    step: async (at) => {
+      await write(load.remoteWrite(at % load.requests, Math.floor(at / load.requests)));
+      return requestSeries;
+    },
+    settle: (sent) =>
+      until(60_000, `${sent} samples at each receiver`, async () => {
+        return receivers.every(({ samples }) => samples === sent) || undefined;
+      }),
+    steps: requestSteps(setting),
+  };
+}
+
+/** A stage for each kind of receiver. */
+export const receiverStages = rows.map(({ name, beside = "vmagent", both, ours, theirs }) =>
+  stage({
+    ...{ beside, size: 4_000 },
+    start: ({ isOurs }, stack) =>
+      startRelay(isOurs, stack, { ...both, ...(isOurs ? ours : theirs) }),
+    rows: [{ name, unit: "sample", work: passing }],
+  }),
+);
