@@ -43,14 +43,9 @@ const stamp: Plugin = {
   },
 };
 
-/** All that Node runs. It shares its chunks, so that a process has each class once. */
+const { quoratectl, ...servers } = programs;
+
 const forNode: BuildOptions = {
-  input: {
-    ...programs,
-    ...libraries,
-    "test-cluster-host": "packages/server/src/testing/host-main.ts",
-    "dry-run": "packages/operations/src/dry-run-main.ts",
-  },
   platform: "node",
   // No chunk may import a program.
   preserveEntrySignatures: "strict",
@@ -70,6 +65,43 @@ const forNode: BuildOptions = {
   output: { comments: { jsdoc: false } },
 };
 
+/** The servers and the libraries share their chunks, so that a process has each class once. */
+const forServers: BuildOptions = {
+  ...forNode,
+  input: {
+    ...servers,
+    ...libraries,
+    "test-cluster-host": "packages/server/src/testing/host-main.ts",
+    "dry-run": "packages/operations/src/dry-run-main.ts",
+  },
+};
+
+/**
+ * A short command spends most of its time on loading. Built alone, `quoratectl` starts from one file
+ * where the shared chunks would be dozens. It is CommonJS, because an `import` of one of Node's
+ * modules calls all its getters, which load what Node has put off, such as WebCrypto.
+ */
+const forCommands: BuildOptions = {
+  ...forNode,
+  input: { quoratectl },
+  preserveEntrySignatures: "allow-extension",
+  output: {
+    ...forNode.output,
+    format: "cjs",
+    entryFileNames: "[name].cjs",
+    chunkFileNames: "[name]-[hash].cjs",
+    // One other character would make V8 convert the whole file to two bytes for each.
+    charset: "ascii",
+    codeSplitting: {
+      groups: [
+        { name: "start", tags: ["$initial"] },
+        // The commands that scripts call in loops, with their imports.
+        { name: "frequent", test: /ctl.src.(keys.(get|put|del)|lease.lease)\.ts$/ },
+      ],
+    },
+  },
+};
+
 const forBrowsers: BuildOptions = {
   input: { "console/main": `${page}/main.tsx` },
   // Packages that the page imports have other modules that need Node.
@@ -82,7 +114,7 @@ const forBrowsers: BuildOptions = {
   output: { minify: true, chunkFileNames: "console/[name].js" },
 };
 
-const parts = [forNode, forBrowsers];
+const parts = [forServers, forCommands, forBrowsers];
 if (process.argv.includes("--types"))
   parts.push((await import("./declarations.ts")).declarationsOf(libraries));
 
@@ -114,7 +146,7 @@ function replaceDist(files: ReadonlyMap<string, string>): void {
     writeFileSync(`${path}.${process.pid}`, text, { mode: text.startsWith("#!") ? 0o755 : 0o644 });
     renameSync(`${path}.${process.pid}`, path);
   }
-  for (const name of globSync("**/*.{js,ts}", { cwd: dist }))
+  for (const name of globSync("**/*.{js,cjs,ts}", { cwd: dist }))
     if (!files.has(name)) rmSync(join(dist, name), { force: true });
 }
 

@@ -1,8 +1,5 @@
 // Starts a program that was built. The build copies this file into dist/bin. It is JavaScript, so
 // that a Node that is too old gets a sentence in place of a syntax error.
-import { existsSync } from "node:fs";
-import module from "node:module";
-import { fileURLToPath } from "node:url";
 
 const floor = "26.15";
 
@@ -21,7 +18,12 @@ export function requireNode() {
  */
 export async function launch(name, folder) {
   requireNode();
-  const program = new URL(`${name}.js`, folder);
+  // An "import" of these would call all their getters, which load much more of Node.
+  const { existsSync } = process.getBuiltinModule("node:fs");
+  const module = process.getBuiltinModule("node:module");
+  const { fileURLToPath } = process.getBuiltinModule("node:url");
+  const isCommonJs = name === "quoratectl";
+  const program = new URL(`${name}.${isCommonJs ? "cjs" : "js"}`, folder);
   if (!existsSync(program)) {
     const clone = fileURLToPath(new URL("..", folder));
     fail(`Cannot run ${name}: it is not built; type npm run build in ${clone}`);
@@ -31,7 +33,8 @@ export async function launch(name, folder) {
   if (XDG_CACHE_HOME) module.enableCompileCache(`${XDG_CACHE_HOME}/quorate`);
   // Node writes the cache at exit, which a program that is killed never reaches.
   setTimeout(module.flushCompileCache, 10_000).unref();
-  await import(program.href);
+  if (isCommonJs) module.createRequire(program)(fileURLToPath(program));
+  else await import(program.href);
 }
 
 /**

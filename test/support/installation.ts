@@ -213,7 +213,10 @@ async function assertImports(folder: string): Promise<void> {
 
 /** The package has no sources or maps, and only the types of its libraries. */
 function assertOnlyBuiltFiles(folder: string): void {
-  const others = globSync("**/*.*", { cwd: folder, exclude: ["node_modules", "dist/**/*.js"] });
+  const others = globSync("**/*.*", {
+    cwd: folder,
+    exclude: ["node_modules", "dist/**/*.{js,cjs}"],
+  });
   assert.deepEqual(others.sort(), [
     "README.md",
     "dist/client.d.ts",

@@ -1,12 +1,9 @@
 /** The command `quoratectl`: connects the program to its process. */
 import { getEventListeners } from "node:events";
 import { hostname, userInfo } from "node:os";
-import { createInterface } from "node:readline/promises";
-import { Writable } from "node:stream";
-import { escapeControls } from "@quorate/platform";
 import { completeWord, completions, handleSignals, versionLine } from "@quorate/program";
 import { program } from "./commands.ts";
-import { exitCodes, Failure } from "./program/failure.ts";
+import { exitCodes } from "./program/failure.ts";
 import { globalFlags } from "./program/global-flags.ts";
 import { runProgram } from "./program/program.ts";
 import { guardStream } from "./program/standard-streams.ts";
@@ -26,6 +23,8 @@ handleSignals({
 const stdout = guardStream(process.stdout);
 const stderr = guardStream(process.stderr);
 
+const prompts = () => import("./program/prompts.ts");
+
 const words = process.argv.slice(2);
 if (words[0] === completeWord) {
   for (const word of completions(program, globalFlags, words.slice(1))) stdout.write(`${word}\n`);
@@ -34,13 +33,16 @@ if (words[0] === completeWord) {
   const end = runProgram(program, words, {
     stdout,
     stderr,
-    stdin: process.stdin,
+    // Node makes this stream at the first look.
+    get stdin() {
+      return process.stdin;
+    },
     environment: process.env,
     signal: interruption.signal,
     now: Date.now,
     userName,
-    ask,
-    askSecret,
+    ask: async (question) => (await prompts()).ask(question),
+    askSecret: async (question) => (await prompts()).askSecret(question, interruption.signal),
     version: () => versionLine,
   });
   void end.then((exitCode) => {
@@ -54,35 +56,5 @@ function userName(): string {
   } catch {
     // A container may run under a user id that has no entry in /etc/passwd.
     return hostname();
-  }
-}
-
-async function ask(question: string): Promise<string> {
-  process.stderr.write(escapeControls(question));
-  // The terminal itself edits the line, so Ctrl-C stays a signal, and Ctrl-D ends the input.
-  const lines = createInterface({ input: process.stdin, terminal: false });
-  try {
-    for await (const line of lines) return line;
-    return "";
-  } finally {
-    lines.close();
-  }
-}
-
-async function askSecret(question: string): Promise<string> {
-  if (!process.stdin.isTTY) {
-    throw new Failure(
-      "badArguments",
-      "Cannot log in: no password was given, expected QUORATECTL_PASSWORD or --password-file",
-    );
-  }
-  process.stderr.write(escapeControls(question));
-  const nowhere = new Writable({ write: (_chunk, _encoding, done) => done() });
-  const terminal = createInterface({ input: process.stdin, output: nowhere, terminal: true });
-  try {
-    return await terminal.question("", { signal: interruption.signal });
-  } finally {
-    terminal.close();
-    process.stderr.write("\n");
   }
 }

@@ -57,7 +57,8 @@ export {
   type OperationErrorCode,
   type OperationRemedy,
 } from "./io/operation-error.ts";
-export { failureReason, type RequestOptions, requestPath } from "./io/remote-calls.ts";
+export { failureReason } from "./io/failure-reason.ts";
+export { type RequestOptions, requestPath } from "./io/remote-calls.ts";
 export { type MemberFacts, readMemberFacts, readMetrics } from "./members/member-facts.ts";
 export { awaitedVotersOf, type MemberMetrics } from "./members/member-metrics.ts";
 export { toleranceOfMembers } from "./members/member-tolerance.ts";

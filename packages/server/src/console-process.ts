@@ -160,7 +160,7 @@ async function readSite(): Promise<Router> {
 
 async function start(dependencies: ConsoleDependencies, onExit: () => void): Promise<Running> {
   const { rpc, tls, dataDirectory, timers, logger } = dependencies;
-  const program = builtFile("quoratectl.js");
+  const program = builtFile("quoratectl.cjs");
   const { spawn } = await import("node:child_process");
   // A container may have nothing else that can be written.
   const folder = await mkdtemp(join(tmpdir(), "quorate-")).catch(() =>

@@ -1,11 +1,7 @@
 /** Makes keys, certificates and signing requests, all in PEM. New keys are ECDSA on P-256. */
 import { KeyObject, webcrypto } from "node:crypto";
 import { isIP } from "node:net";
-import type { Extension } from "@peculiar/x509";
-
-// The library needs the polyfill while it loads. Chunks of a bundle keep no order of static imports.
-await import("reflect-metadata");
-const x509 = await import("@peculiar/x509");
+import type * as X509 from "@peculiar/x509";
 
 /** Whom a certificate names. */
 export interface Subject {
@@ -40,6 +36,7 @@ export async function createAuthority(
   nowMillis: number,
   lifetimeMillis: number,
 ): Promise<KeyPair> {
+  const x509 = await loadLibrary();
   const { keys, key } = await createKeys();
   const cert = await x509.X509CertificateGenerator.createSelfSigned({
     name: [{ CN: [commonName] }],
@@ -71,6 +68,7 @@ export async function createCertificate(
   if (algorithm === undefined)
     throw new RangeError(`its key is ${type}, expected RSA, Ed25519, or ECDSA on a NIST curve`);
   const der = issuer.key.export({ type: "pkcs8", format: "der" });
+  const x509 = await loadLibrary();
   const authority = new x509.X509Certificate(issuer.cert);
   const keyId = authority.getExtension(x509.SubjectKeyIdentifierExtension)?.keyId;
   const { keys, key } = await createKeys();
@@ -83,7 +81,7 @@ export async function createCertificate(
     notBefore: new Date(nowMillis - backdateMillis),
     notAfter: new Date(Math.min(nowMillis + lifetimeMillis, authority.notAfter.getTime())),
     extensions: [
-      ...extensionsOf(subject),
+      ...(await extensionsOf(subject)),
       await x509.SubjectKeyIdentifierExtension.create(keys.publicKey),
       ...(keyId === undefined ? [] : [new x509.AuthorityKeyIdentifierExtension(keyId)]),
     ],
@@ -96,11 +94,12 @@ export async function createRequest(
   subject: Subject,
 ): Promise<{ readonly request: string; readonly key: string }> {
   const { keys, key } = await createKeys();
+  const x509 = await loadLibrary();
   const request = await x509.Pkcs10CertificateRequestGenerator.create({
     name: [{ CN: [subject.commonName] }],
     keys,
     signingAlgorithm: newKey,
-    extensions: extensionsOf(subject),
+    extensions: await extensionsOf(subject),
   });
   return { request: `${request.toString("pem")}\n`, key };
 }
@@ -109,11 +108,18 @@ export async function createRequest(
  * The object ids of the extended key usages that a subject needs. Every server is a client, too.
  */
 export function usagesOf({ hosts }: Subject): string[] {
-  const { clientAuth, serverAuth } = x509.ExtendedKeyUsage;
+  const [serverAuth, clientAuth] = ["1.3.6.1.5.5.7.3.1", "1.3.6.1.5.5.7.3.2"];
   return hosts.length === 0 ? [clientAuth] : [serverAuth, clientAuth];
 }
 
-function extensionsOf(subject: Subject): Extension[] {
+/** The library needs the polyfill while it loads, and a bundle keeps no order of static imports. */
+async function loadLibrary(): Promise<typeof X509> {
+  await import("reflect-metadata");
+  return await import("@peculiar/x509");
+}
+
+async function extensionsOf(subject: Subject): Promise<X509.Extension[]> {
+  const x509 = await loadLibrary();
   const names = subject.hosts.map((value) => {
     return { type: isIP(value) === 0 ? ("dns" as const) : ("ip" as const), value };
   });

@@ -98,7 +98,9 @@ async function runCommand(
     await command.run(
       {
         output,
-        input: host.stdin,
+        get input() {
+          return host.stdin;
+        },
         signal: host.signal,
         globals,
         initFolder,
@@ -106,7 +108,7 @@ async function runCommand(
         now: host.now,
         client: () => clientOf(),
         memberClient: clientOf,
-        terminal: host.stdin.isTTY === true && host.stderr.isTTY === true ? host : undefined,
+        terminal: host.stderr.isTTY === true && host.stdin.isTTY === true ? host : undefined,
         afterDashes,
         credentials,
         userName: globals.user?.split(":")[0] || host.userName(),

@@ -26,6 +26,23 @@ test("prints results to standard output and mistakes to standard error, and ends
   assert.equal(code, 128);
 });
 
+test("a short command loads three files, and none of Node's rarer modules", async () => {
+  const report = `process.on("exit", () => console.log(JSON.stringify({
+    files: Object.keys(process.getBuiltinModule("module")._cache),
+    modules: process.moduleLoadList,
+  })))`;
+  const hook = `--import=data:text/javascript,${encodeURIComponent(report)}`;
+  const words = [hook, main, "get", "key", "--endpoints=unix:/no/such/socket"];
+  const { code, stdout } = await ChildProgram.run(process.execPath, words, { timeoutMillis });
+  const { files, modules } = JSON.parse(stdout) as { files: string[]; modules: string[] };
+  assert.deepEqual([code, files.length], [2, 3]);
+  const rare = /zlib|webcrypto|worker_threads/;
+  assert.deepEqual(
+    modules.filter((name) => rare.test(name)),
+    [],
+  );
+});
+
 test("exits silently when its output pipe is closed", async () => {
   const series = "for i in {1..3000}; do echo up$i; done";
   const explain =

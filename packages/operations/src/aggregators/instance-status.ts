@@ -7,12 +7,8 @@ import {
 } from "@quorate/placement";
 import { parseFields, redactUrl, toFields } from "@quorate/platform";
 import { OperationError } from "../io/operation-error.ts";
-import {
-  callOptionsOf,
-  failureReason,
-  type RequestOptions,
-  requestPath,
-} from "../io/remote-calls.ts";
+import { failureReason } from "../io/failure-reason.ts";
+import { callOptionsOf, type RequestOptions, requestPath } from "../io/remote-calls.ts";
 
 /** An instance to ask. Its id and shard set are known only if it was found in the store. */
 export interface InstanceAddress {

@@ -2,12 +2,8 @@
 import type { Client } from "@quorate/client";
 import { PlacementStore, routerPrefix, type RouterStatus } from "@quorate/placement";
 import { parseFields, redactUrl, toFields } from "@quorate/platform";
-import {
-  callOptionsOf,
-  failureReason,
-  type RequestOptions,
-  requestPath,
-} from "../io/remote-calls.ts";
+import { failureReason } from "../io/failure-reason.ts";
+import { callOptionsOf, type RequestOptions, requestPath } from "../io/remote-calls.ts";
 import { parseInstance } from "./find-instances.ts";
 
 /**

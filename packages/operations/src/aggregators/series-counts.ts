@@ -8,12 +8,8 @@ import {
 } from "@quorate/placement";
 import { parseFields, redactUrl } from "@quorate/platform";
 import { OperationError } from "../io/operation-error.ts";
-import {
-  callOptionsOf,
-  failureReason,
-  type RequestOptions,
-  requestPath,
-} from "../io/remote-calls.ts";
+import { failureReason } from "../io/failure-reason.ts";
+import { callOptionsOf, type RequestOptions, requestPath } from "../io/remote-calls.ts";
 import { findInstances, type FoundInstances } from "./find-instances.ts";
 
 /** All instances have the same counts, so a few attempts are enough. */

@@ -3,7 +3,7 @@ import { setMaxListeners } from "node:events";
 import type { ConnectionOptions } from "node:tls";
 import type { CallOptions, Client, MemberCallOptions } from "@quorate/client";
 import { LateError } from "@quorate/http";
-import { codeOf, messageOf, redactUrls } from "@quorate/platform";
+import { codeOf } from "@quorate/platform";
 import { type HttpRequest, request } from "./http-request.ts";
 
 /** TLS, time limit and cancellation for the requests to members and aggregators. */
@@ -94,11 +94,4 @@ export function failureCode(error: unknown): string | undefined {
   const cause = error instanceof Error ? error.cause : undefined;
   const code = cause instanceof LateError ? "late" : codeOf(cause);
   return typeof code === "string" ? code : undefined;
-}
-
-/**
- * The message of a failed request, without the gRPC method's path and without the secrets in URLs.
- */
-export function failureReason(error: unknown): string {
-  return redactUrls(messageOf(error).replace(/^\/\S+ failed: /, ""));
 }

@@ -7,12 +7,12 @@
  */
 import { type Client, ServerError } from "@quorate/client";
 import { redactUrl } from "@quorate/platform";
+import { failureReason } from "../io/failure-reason.ts";
 import {
   askAnyEndpoint,
   callOptionsOf,
   type RequestOptions,
   failureCode,
-  failureReason,
   requestPath,
   timeoutOf,
 } from "../io/remote-calls.ts";

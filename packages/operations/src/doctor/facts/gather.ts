@@ -6,12 +6,8 @@ import { recentEventMillis } from "@quorate/api";
 import { type Client, EtcdError } from "@quorate/client";
 import { NodeFileSystem } from "@quorate/platform";
 import { type AgentReport, readAgentReports } from "@quorate/registry";
-import {
-  askAnyEndpoint,
-  callOptionsOf,
-  type RequestOptions,
-  failureReason,
-} from "../../io/remote-calls.ts";
+import { failureReason } from "../../io/failure-reason.ts";
+import { askAnyEndpoint, callOptionsOf, type RequestOptions } from "../../io/remote-calls.ts";
 import { type ClusterFacts, readMemberFacts } from "../../members/member-facts.ts";
 import { type AggregatorFacts, readAggregatorFacts } from "./aggregators.ts";
 import { type ApplicationFacts, readApplications } from "./applications.ts";
