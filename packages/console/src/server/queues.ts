@@ -28,6 +28,8 @@ const shownCharacters = 500;
 const reader = "read";
 const consulPrefix = `${defaultKvRoot}kv/`;
 const keysPerTransaction = 100;
+/** A call costs about as much as reading this many keys without their values. */
+const keysPerCall = 100;
 const slash = 0x2f;
 /** If a session queues more than once, its further keys have `@` before the lease. */
 const atSign = 0x40;
@@ -56,7 +58,7 @@ async function list(visitor: Visitor, query: Query): Promise<Page<Queue>> {
   const { client } = visitor;
   const isWanted = searchOf(query);
   const spans = await readableSpans(visitor);
-  const queues = await findQueues(client, readableParts(spanBelow(Buffer.of()), spans));
+  const queues = await findQueues(client, spans);
   const lockParts = readableParts(spanBelow(Buffer.from(consulPrefix)), spans);
   const locks = (await mayRead(client, `${defaultKvRoot}sessions/`))
     ? await readLocks(client, lockParts.map(rangeOf))
@@ -73,33 +75,67 @@ async function list(visitor: Visitor, query: Query): Promise<Page<Queue>> {
   return { ...page, items: items.filter(({ entries }) => entries.length > 0) };
 }
 
-/**
- * Finds the keys of each queue, by queue name. A keys-only read omits leases, so key suffixes are
- * matched against them.
- */
+/** Finds the keys of each queue, by queue name. @param spans - Undefined if all is readable. */
 async function findQueues(
   client: Client,
-  parts: readonly Span[],
+  spans: readonly Span[] | undefined,
 ): Promise<Map<string, KeyValue[]>> {
   const leases = await leasesOf(client);
-  const queues = new Map<string, KeyValue[]>();
+  const everything = spanBelow(Buffer.of());
+  // Only a user who may read all keys of a lease may list them.
+  const asksLeases =
+    spans === undefined &&
+    leases !== undefined &&
+    leases.size * keysPerCall <
+      (await client.range(rangeOf(everything), { countOnly: true })).count;
+  const found = asksLeases
+    ? await findByLeases(client, leases)
+    : await findByScan(client, readableParts(everything, spans), leases);
+  const queues = Map.groupBy(found, ({ key }) => keyText(key.subarray(0, key.lastIndexOf(slash))));
+  // The agents' reports to the doctor end with their leases too.
+  return new Map(queues.entries().filter(([name]) => !name.startsWith(defaultHistoryRoot)));
+}
+
+/** Asks each lease for its keys, and reads those that end with it. */
+async function findByLeases(client: Client, leases: ReadonlySet<string>): Promise<KeyValue[]> {
+  const found: KeyValue[] = [];
+  // A negative ID is the end of no key.
+  for (const unasked = [...leases].filter((hex) => !hex.startsWith("-")); unasked.length > 0;) {
+    const own = unasked.splice(0, keysPerTransaction).map(async (hex) => {
+      const { keys } = await client.lease.timeToLive(BigInt(`0x${hex}`), { keys: true });
+      return keys.filter((key) => lastHexOf({ key }) === hex);
+    });
+    for (const keys = (await Promise.all(own)).flat(); keys.length > 0;) {
+      const reads = keys
+        .splice(0, keysPerTransaction)
+        .map((key) => op.get(key, { keysOnly: true }));
+      const { results } = await client
+        .txn()
+        .then(...reads)
+        .commit();
+      found.push(...results.flatMap(({ kvs }) => kvs));
+    }
+  }
+  return found.sort((one, other) => Buffer.compare(one.key, other.key));
+}
+
+/** Reads all keys. A keys-only read omits leases, so key suffixes are matched against them. */
+async function findByScan(
+  client: Client,
+  parts: readonly Span[],
+  leases: ReadonlySet<string> | undefined,
+): Promise<KeyValue[]> {
+  const found: KeyValue[] = [];
   for (const part of parts) {
     for await (const { kvs } of client.pages(rangeOf(part), { keysOnly: true, pageSize: 5_000 })) {
       const alike = kvs.filter((kv) => {
         const hex = lastHexOf(kv);
         return leases?.has(hex) ?? /^[1-7]?[\da-f]{12,15}$/.test(hex);
       });
-      for (const kv of leases === undefined ? await underOwnLease(client, alike) : alike) {
-        const name = keyText(kv.key.subarray(0, kv.key.lastIndexOf(slash)));
-        // The agents' reports to the doctor end with their leases too.
-        if (name.startsWith(defaultHistoryRoot)) continue;
-        const queue = queues.get(name) ?? [];
-        queues.set(name, queue);
-        queue.push(kv);
-      }
+      found.push(...(leases === undefined ? await underOwnLease(client, alike) : alike));
     }
   }
-  return queues;
+  return found;
 }
 
 /** The IDs of all leases in hexadecimal; undefined if the user may not list them. */
@@ -137,7 +173,7 @@ async function underOwnLease(client: Client, kvs: readonly KeyValue[]): Promise<
 
 /** The hexadecimal suffix after a key's last slash or `@`; empty if it cannot be a lease ID. */
 // Hot: once for every key of the store.
-function lastHexOf({ key }: KeyValue): string {
+function lastHexOf({ key }: Pick<KeyValue, "key">): string {
   let end = key.length - 1;
   while (isHexDigit(key[end] ?? 0)) end -= 1;
   if ((key[end] !== slash && key[end] !== atSign) || key.length - end > 17) return "";

@@ -156,6 +156,36 @@ test("while a large catalog loads, the services are listed by name", async () =>
   assert.equal((await read("first=names")).unreadInstances, undefined);
 });
 
+test("locks among many keys are found by their leases, without reading the other keys", async () => {
+  await using cluster = await ClusterProcesses.start(1);
+  await using client = connect({ endpoints: cluster.endpoints });
+  for (let batch = 0; batch < 10; batch++) {
+    const keys = Array.from({ length: 100 }, (_, at) => `data/${batch}/${at}/${"x".repeat(500)}`);
+    await client
+      .txn()
+      .then(...keys.map((key) => op.put(key, "")))
+      .commit();
+  }
+  for (const [id, value] of [
+    [0xbn, "first"],
+    [0xan, "second"],
+  ] as const) {
+    await client.lease.grant(600, { id });
+    await client.put(`leader/${id.toString(16)}`, value, { lease: id });
+  }
+  await client.put("members/second", "", { lease: 0xan });
+  await client.put("build/a", "");
+  const origin = `http://${cluster.endpoints[0]}`;
+  const { items, total } = (await (
+    await fetch(`${origin}/console/api/queues`)
+  ).json()) as Page<Queue>;
+  const shown = items.map(({ name, entries }) => [name, ...entries.map(({ holder }) => holder)]);
+  assert.deepEqual([total, shown], [1, [["leader", "first", "second"]]]);
+  const metrics = await (await fetch(`${origin}/metrics`)).text();
+  const sentBytes = Number(/^etcd_network_client_grpc_sent_bytes_total (\S+)/m.exec(metrics)?.[1]);
+  assert.ok(sentBytes < 100_000, `the member has sent ${sentBytes} bytes`);
+});
+
 test("a restricted user sees its locks and Consul's semaphores, but no key that only looks like a lock", async () => {
   await using cluster = await ClusterProcesses.start(1, { flags: ["--bcrypt-cost=4"] });
   await using client = connect({ endpoints: cluster.endpoints });
