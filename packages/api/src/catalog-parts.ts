@@ -15,7 +15,7 @@ export const catalogParts = {
   /** The nodes with an id, without their instances. */
   id: (id: string): string => `id:${id}`,
   /** The nodes and instances that have an address, and perhaps a few others. */
-  address: (address: string): string => `address:${lastBitsOf(address)}`,
+  address: (address: string): string => `address:${lastBitsOf(address).toLowerCase()}`,
   /** The nodes or services whose names end with a dot and this. */
   below: (kind: "node" | "service", suffix: string): string =>
     `${kind}s-below:${suffix.toLowerCase()}`,

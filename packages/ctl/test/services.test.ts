@@ -130,6 +130,31 @@ test("errors say what would be right", async () => {
   }
 });
 
+test("a command reads only the rows that concern it", async (t) => {
+  const guest = { address: "WEB01:80" };
+  await client.put("/quorate/registry/shop/guest", JSON.stringify(guest));
+  await services("register bystander --id other --address 10.1.0.1");
+  const closed = t.mock.method(Catalog.prototype, "close");
+  for (const line of [
+    "register cart --id cart-1 --node host --address WEB01:81",
+    "weight cart-1 5",
+    "maintenance on cart-1 --node host --reason x",
+    "maintenance on --node host --reason y",
+    "show cart",
+    "deregister cart-1",
+  ]) {
+    const { code, stderr } = await services(line);
+    assert.equal(code, 0, `${line}: ${stderr}`);
+    const catalog = closed.mock.calls.at(-1)?.this as Catalog;
+    assert.equal(catalog.loaded.node("host")?.name, "host", line);
+    assert.equal(catalog.loaded.node("10.1.0.1"), undefined, line);
+  }
+  // The node's maintenance has reached an instance that has registered itself on its host.
+  assert.match((await client.get("/quorate/registry/shop/guest"))?.text() ?? "", /"reason":"y"/);
+  await services("maintenance off --node host");
+  assert.doesNotMatch((await client.get("/quorate/registry/shop/guest"))?.text() ?? "", /reason/);
+});
+
 test("a user sees what the roles allow, and is told what is missing", async () => {
   for (const name of ["root", "ann"]) await client.auth.userAdd({ name, password: "secret" });
   await client.auth.userGrantRole({ user: "root", role: "root" });

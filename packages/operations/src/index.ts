@@ -130,6 +130,7 @@ export {
   changeMaintenance,
   changeNode,
   changeWeights,
+  acquireInstances,
   instancesWith,
 } from "./services/node-change.ts";
 export { openCatalog } from "./services/open-catalog.ts";

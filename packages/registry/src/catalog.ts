@@ -144,7 +144,7 @@ export class Catalog implements Disposable {
   readonly #byStatus = {
     nodes: new StatusIndex<Node>(),
     instances: new StatusIndex<Instance>(),
-    /** Those that register themselves, as their services show them: after the grace period. */
+    /** The instances that register themselves, as their services show them after the grace period. */
     grouped: new StatusIndex<Instance>(),
   };
   readonly #topics = new Topics();
@@ -414,7 +414,8 @@ export class Catalog implements Disposable {
   /** The name of the node that has this name, or else this address; the host if there is none. */
   nodeNameOf(host: string): string {
     this.need(catalogParts.nodes);
-    return (this.node(host) ?? this.#selfRegistered.nodeAt(host))?.name ?? host;
+    if (this.#nodes.get(host)?.isRegistered === true) return host;
+    return this.#selfRegistered.nodeAt(host)?.name ?? host;
   }
 
   /** All registered nodes, sorted by name. */

@@ -53,7 +53,7 @@ export type { ProbeResult } from "./probes/probe-result.ts";
 export { type ActiveProbe, runProbe } from "./probes/probes.ts";
 export { runScript } from "./probes/script-probe.ts";
 export { Thresholds } from "./probes/thresholds.ts";
-export { readService } from "./read-service.ts";
+export { partsWithId, readService } from "./read-service.ts";
 export { updateRegistryCopies } from "./registry-copies.ts";
 export { CatalogKeys, defaultCatalogRoot, findProblem, unescape } from "./rows.ts";
 export { concealedOf, type ConcealedProbe, publicDetailsOf } from "./secrets/concealed-probe.ts";

@@ -6,7 +6,7 @@
  * Both deputies write the copies, and so do `quoratectl` and the console when they change a node.
  * Each write is conditional on the two rows, so several writers do no harm.
  */
-import { compare, type Steering } from "@quorate/client";
+import { catalogParts, compare, type Steering } from "@quorate/client";
 import { FailureLog, sleep } from "@quorate/platform";
 import type { Catalog } from "./catalog.ts";
 import type { Deputy } from "./deputy.ts";
@@ -18,18 +18,23 @@ const retryMillis = 1_000;
 const syncMillis = 5_000;
 
 /**
- * Brings the copies of a node's maintenance up to date, for a caller that has changed the node and
- * holds the whole catalog. O(instances).
+ * Brings the copies of a node's maintenance up to date, for a caller that has changed the node, and
+ * has acquired its host before. O(instances in memory).
  *
  * @throws Errors of the store.
  */
 export async function updateMaintenanceCopies(catalog: Catalog, node: string): Promise<void> {
+  const guests = (): readonly Instance[] =>
+    catalog
+      .selfRegistered()
+      .filter((each) => [each.node.name, each.origin?.maintainedNode].includes(node));
   for (let isDone = false; !isDone;) {
     await catalog.sync(syncMillis);
-    const due = catalog
-      .selfRegistered()
-      .filter((each) => [each.node.name, each.origin?.maintainedNode].includes(node))
-      .filter((each) => isOutOfSync(catalog, each));
+    // Any node with the name or the address of its host may be the one that a guest stands on.
+    const hosts = guests().map(({ address }) => address);
+    await catalog.acquire(...hosts.map(catalogParts.node), ...hosts.map(catalogParts.address));
+    await catalog.acquire(...guests().map((each) => catalogParts.node(each.node.name)));
+    const due = guests().filter((each) => isOutOfSync(catalog, each));
     isDone = !(await Promise.all(due.map((each) => copy(catalog, each)))).includes(false);
   }
 }

@@ -1,11 +1,12 @@
-/** Reads one service, for a caller that cannot wait until a `Catalog` has read all of them. */
-import { type Client, type KeyValue, op } from "@quorate/client";
-import type { CatalogOptions } from "./catalog.ts";
+/** Finds services and instances by their keys, for a caller that does not hold the whole catalog. */
+import { catalogParts, type Client, type KeyValue, op } from "@quorate/client";
+import type { Catalog, CatalogOptions } from "./catalog.ts";
 import { foreignFormats, parseForeignRow } from "./foreign-rows.ts";
 import { NodeRows } from "./node-rows.ts";
 import { CatalogKeys, parseRow, unescape } from "./rows.ts";
 import { programInstance, SelfRegistered } from "./self-registered.ts";
 import { ServiceGroup } from "./service-group.ts";
+import { noNode } from "./states.ts";
 import { agentCheckId, type Instance, type Service } from "./views.ts";
 
 /** Options of {@link readService}. */
@@ -67,6 +68,32 @@ export async function readService(
 }
 
 /**
+ * The parts of a catalog that have the instances with an id. No index has ids, so it reads the keys
+ * of all instances, but no value.
+ *
+ * @throws Errors of the store.
+ */
+export async function partsWithId(catalog: Catalog, id: string): Promise<readonly string[]> {
+  const { client, keys, registryRoot } = catalog;
+  const prefix = `${keys.root}services/`;
+  const [ownKeys, registryKeys] = await Promise.all([
+    readKeys(client, prefix),
+    readKeys(client, registryRoot),
+  ]);
+  const end = keys.instance("", { service: "", id }).slice(prefix.length + 1);
+  const own = ownKeys
+    .filter((key) => key.endsWith(end))
+    .map((key) => {
+      const [service = "", node = ""] = key.slice(prefix.length).split("/").map(unescape);
+      return node === noNode ? catalogParts.service(service) : catalogParts.node(node);
+    });
+  const services = registryKeys
+    .filter((key) => key.endsWith(`/${id}`))
+    .map((key) => key.slice(registryRoot.length, -id.length - 1));
+  return [...own, ...services.map(catalogParts.service)];
+}
+
+/**
  * Reads instances in three rounds: their rows, then their nodes and states, then the states of the
  * nodes' checks.
  */
@@ -99,7 +126,7 @@ async function readInstances(
   return [...programs, ...changes.flatMap(([, next]) => next ?? [])];
 }
 
-async function readKeys(client: Client, prefix: string, revision: number): Promise<string[]> {
+async function readKeys(client: Client, prefix: string, revision = 0): Promise<string[]> {
   const found: string[] = [];
   const options = { keysOnly: true, pageSize: 20_000, revision };
   for await (const { kvs } of client.pages({ prefix }, options))

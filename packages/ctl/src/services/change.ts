@@ -1,5 +1,11 @@
-import { compare } from "@quorate/client";
-import { changeMaintenance, changeNode, changeWeights, instancesWith } from "@quorate/operations";
+import { catalogParts, compare } from "@quorate/client";
+import {
+  acquireInstances,
+  changeMaintenance,
+  changeNode,
+  changeWeights,
+  instancesWith,
+} from "@quorate/operations";
 import { CommandLineError } from "@quorate/program";
 import {
   type Catalog,
@@ -31,11 +37,12 @@ export async function register(
     throw new CommandLineError(["a name is empty: expected a service and a node"]);
   if (flags.address === undefined && flags.node === undefined)
     throw new CommandLineError(["--address is missing: expected it, or --node"]);
-  using catalog = await catalogOf(context, flags.prefix);
+  using catalog = await openTarget(context, flags);
   const defaultHost = catalog.node(flags.node ?? "")?.definition.address ?? "";
   const instance = describeInstance(service, flags, defaultHost);
   const { id, host, probe } = instance;
   const name = flags.node ?? host;
+  await catalog.acquire(catalogParts.node(name));
   const node = catalog.node(name);
   if (host === "")
     throw new Failure("error", `Cannot find the address of node "${name}": give --address`);
@@ -86,8 +93,8 @@ export async function deregister(
   [id]: readonly string[],
 ): Promise<void> {
   if (id === undefined) return await deregisterNode(context, flags);
-  using catalog = await catalogOf(context, flags.prefix);
-  const instance = findInstance(catalog, id, flags.node);
+  using catalog = await openTarget(context, flags);
+  const instance = await findInstance(catalog, id, flags.node);
   const { node, definition } = instance;
   if (instance.origin !== undefined) await removeLeftOver(catalog, instance);
   const isCopied =
@@ -129,7 +136,7 @@ async function deregisterNode(
   { node: name, prefix }: TargetFlags,
 ): Promise<void> {
   if (name === undefined) throw new CommandLineError(["ID is missing: expected it, or --node"]);
-  using catalog = await catalogOf(context, prefix);
+  using catalog = await catalogOf(context, prefix, catalogParts.node(name));
   const node = catalog.node(name);
   if (node === undefined) throw new Failure("error", `Cannot find ${describe(name, undefined)}`);
   // An external node always counts as alive. It is removed only if empty, so that a forgotten ID
@@ -158,8 +165,8 @@ export async function setWeight(
   const weight = parseUint16(typed);
   if (weight === undefined)
     throw new CommandLineError([`WEIGHT is "${typed}": expected a weight from 1 to 65535`]);
-  using catalog = await catalogOf(context, flags.prefix);
-  const { node, definition } = findInstance(catalog, id, flags.node);
+  using catalog = await openTarget(context, flags);
+  const { node, definition } = await findInstance(catalog, id, flags.node);
   await changeWeights(catalog, node.name, id, { ...definition.weights, passing: weight });
   await context.output.print(
     { id, node: node.name, weight },
@@ -198,9 +205,9 @@ async function setMaintenance(
 ): Promise<void> {
   if (id === undefined && flags.node === undefined)
     throw new CommandLineError(["ID is missing: expected it, or --node"]);
-  using catalog = await catalogOf(context, flags.prefix);
+  using catalog = await openTarget(context, flags);
   const node =
-    id === undefined ? (flags.node ?? "") : findInstance(catalog, id, flags.node).node.name;
+    id === undefined ? (flags.node ?? "") : (await findInstance(catalog, id, flags.node)).node.name;
   if (!(await changeMaintenance(catalog, node, id ?? "", wanted)))
     noteMissingCopies(context, flags);
   const ofNode = catalog.node(node)?.definition.maintenance;
@@ -216,8 +223,17 @@ async function setMaintenance(
     context.output.note("Its node is still in maintenance.");
 }
 
-function findInstance(catalog: Catalog, id: string, node: string | undefined): Instance {
-  const found = instancesWith(catalog, id, node);
+/** Opens the catalog with the part of `--node`. What a command changes, it acquires. */
+function openTarget(context: Context, { prefix, node = "" }: TargetFlags): Promise<Catalog> {
+  return catalogOf(context, prefix, catalogParts.node(node));
+}
+
+async function findInstance(
+  catalog: Catalog,
+  id: string,
+  node: string | undefined,
+): Promise<Instance> {
+  const found = await acquireInstances(catalog, id, node);
   const instance = found.find(({ origin }) => origin === undefined) ?? found[0];
   if (instance === undefined) {
     const what = node === undefined ? `instance "${id}"` : describe(node, id);

@@ -1,3 +1,4 @@
+import { catalogParts } from "@quorate/client";
 import { nearestName } from "@quorate/encoding";
 import { formatInstant, oneLine } from "@quorate/operations";
 import { CommandLineError } from "@quorate/program";
@@ -52,7 +53,7 @@ export async function show(
 ): Promise<void> {
   if (flags.available && flags.history)
     throw new CommandLineError(["--available and --history are given: expected one of them"]);
-  using catalog = await catalogOf(context, flags.prefix);
+  using catalog = await catalogOf(context, flags.prefix, catalogParts.service(name));
   const { instances, available } = catalog.service(name);
   const isWanted = ({ id }: { readonly id: string }): boolean => (flags.id ?? id) === id;
   const root = `${flags.prefix}history/`;
@@ -62,7 +63,7 @@ export async function show(
         root,
         instances,
         isWanted,
-        nodeNameOf: (host) => catalog.nodeNameOf(host),
+        nodeNameOf: (host) => catalog.read([catalogParts.nodes], () => catalog.nodeNameOf(host)),
         limit: flags.changes,
       })
     : [];
@@ -75,7 +76,10 @@ export async function show(
   const changes = history?.length ? `Last changes:\n${formatHistory(history)}` : "";
   if (!instances.some(({ definition }) => isWanted(definition))) {
     context.output.write(changes);
-    const meant = changes || instances.length > 0 ? undefined : nearestName(name, namesIn(catalog));
+    const meant =
+      changes || instances.length > 0
+        ? undefined
+        : await catalog.read([catalogParts.whole], () => nearestName(name, namesIn(catalog)));
     const remedy =
       meant === undefined
         ? 'see "quoratectl services list"'

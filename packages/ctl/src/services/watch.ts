@@ -1,3 +1,4 @@
+import { catalogParts } from "@quorate/client";
 import { formatInstant, oneLine } from "@quorate/operations";
 import { NodeTimers, sleep } from "@quorate/platform";
 import { type Instance, type Service, serviceTopic } from "@quorate/registry";
@@ -19,7 +20,8 @@ export async function watch(
   flags: { readonly prefix: string },
   [name]: readonly string[],
 ): Promise<void> {
-  using catalog = await catalogOf(context, flags.prefix);
+  const parts = name === undefined ? [] : [catalogParts.service(name)];
+  using catalog = await catalogOf(context, flags.prefix, ...parts);
   let known: ReadonlySet<Service> = new Set();
   const update = (): void => {
     const present = new Set(name === undefined ? catalog.services() : [catalog.service(name)]);

@@ -1,6 +1,7 @@
 /**
  * An operator's changes to the catalog, including the follow-up writes that an agent would make.
  */
+import { catalogParts } from "@quorate/client";
 import {
   type Catalog,
   CatalogWriter,
@@ -8,6 +9,7 @@ import {
   type Instance,
   isDenied,
   type Maintenance,
+  partsWithId,
   type ServiceDefinition,
   setOwnMaintenance,
   setOwnWeights,
@@ -28,6 +30,7 @@ export async function changeNode(
   change: (writer: CatalogWriter) => Promise<void>,
 ): Promise<boolean> {
   const { client, keys, registryRoot } = catalog;
+  await catalog.acquireHost(name);
   const node = catalog.node(name);
   const instances = [...catalog.instancesOf(name)];
   await change(new CatalogWriter(catalog));
@@ -89,13 +92,33 @@ function selfRegisteredWith(catalog: Catalog, node: string, id: string): readonl
   return catalog.instancesOf(node).has(id) ? [] : instancesWith(catalog, id, node);
 }
 
-/** The instances with an id, on one node or on any. O(instances). */
+/**
+ * Acquires the instances with an id and their nodes, and returns them as {@link instancesWith} does.
+ * Unless the given node has registered the instance, this reads the keys of all instances.
+ */
+export async function acquireInstances(
+  catalog: Catalog,
+  id: string,
+  node: string | undefined,
+): Promise<readonly Instance[]> {
+  await catalog.acquire(catalogParts.node(node ?? ""));
+  if (!catalog.isWhole && (node === undefined || !catalog.instancesOf(node).has(id))) {
+    await catalog.acquire(...(await partsWithId(catalog, id)));
+    // The key of a witness does not have the id of the instance that has crashed.
+    if (instancesWith(catalog, id, node).length === 0) await catalog.acquire(catalogParts.whole);
+  }
+  const nodes = instancesWith(catalog, id, node).map((each) => each.node.name);
+  await catalog.acquire(...nodes.map(catalogParts.node));
+  return instancesWith(catalog, id, node);
+}
+
+/** The instances in memory with an id, on one node or on any. O(instances in memory). */
 export function instancesWith(
   catalog: Catalog,
   id: string,
   node: string | undefined,
 ): readonly Instance[] {
-  return catalog
+  return catalog.loaded
     .services()
     .flatMap(({ instances }) => instances)
     .filter((each) => each.definition.id === id && (node ?? each.node.name) === each.node.name);

@@ -17,6 +17,8 @@ const readMillis = 30_000;
  * Reads the catalog.
  *
  * @param prefix - The key prefix under which `catalog/` and `registry/` are stored.
+ * @param parts - The parts to read, from `catalogParts`; `acquire` adds more. All are read if none
+ *   is named, or the store serves no parts.
  * @throws Errors of the store; {@link OperationError} if the user may not read the catalog, or it
  *   takes too long.
  */
@@ -24,6 +26,7 @@ export async function openCatalog(
   client: Client,
   prefix: string,
   options: CallOptions,
+  parts: readonly string[] = [],
 ): Promise<OpenCatalog> {
   const root = `${prefix}catalog/`;
   const registryRoot = `${prefix}registry/`;
@@ -41,9 +44,21 @@ export async function openCatalog(
   const catalog = new Catalog(client, {
     root,
     registryRoot: hasRegistry ? registryRoot : `${root}-/`,
+    isPartial: parts.length > 0,
   });
-  await within(new NodeTimers(), readMillis, catalog.follow());
-  if (catalog.ageMillis === Infinity) {
+  for (const part of parts) catalog.keep(part);
+  const read = async (): Promise<true> => {
+    await catalog.follow();
+    await catalog.acquire(...parts);
+    // A member sends parts even if it is behind.
+    if (!catalog.isWhole) await catalog.sync(readMillis);
+    return true;
+  };
+  const isRead = await within(new NodeTimers(), readMillis, read()).catch((error: unknown) => {
+    catalog.close();
+    throw error;
+  });
+  if (isRead !== true || catalog.ageMillis === Infinity) {
     catalog.close();
     throw new OperationError(
       "unreachable",

@@ -31,7 +31,7 @@ export interface ReadHistoryOptions {
    * Names the node of an instance that is gone. One that registered itself is recorded under its
    * host. @default the host
    */
-  readonly nodeNameOf?: (host: string) => string;
+  readonly nodeNameOf?: (host: string) => Promise<string> | string;
   /** @default "/quorate/history/" */
   readonly root?: string;
 }
@@ -64,9 +64,10 @@ export async function readHistory(
   ]);
   if (instanceKeys === undefined) return undefined;
   const instances = new Map<string, Owner>();
-  for (const key of instanceKeys) {
+  const present = new Set(options.instances.map((each) => keys.of(each)));
+  for (const key of instanceKeys.filter((each) => !present.has(each))) {
     const [host = "", id = ""] = key.split("/").slice(-2).map(unescape);
-    const node = options.nodeNameOf?.(host) ?? host;
+    const node = (await options.nodeNameOf?.(host)) ?? host;
     if (isWanted({ node, id })) instances.set(key, { node, id, checks: [] });
   }
   const nodes = new Map<string, Owner>();
