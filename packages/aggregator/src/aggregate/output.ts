@@ -133,6 +133,8 @@ const noWindow: Window = {
   gaps: undefined,
 };
 
+const noWindows: readonly Window[] = [];
+
 /**
  * The state of one output: its open windows, its running totals, and which of its series are not
  * stale.
@@ -274,7 +276,9 @@ export class Output {
    * result instead, so that `rate()` divides the gap's increase by the gap's whole length.
    */
   #isFlat(window: Window | undefined, endMillis: number, results: Results): boolean {
-    return this.#isLive && !isInGap(window, endMillis, this.#laterWindows(results));
+    if (!this.#isLive) return false;
+    const later = this.#windows.some(hasGaps) ? this.#laterWindows(results) : noWindows;
+    return !isInGap(window, endMillis, later);
   }
 
   /**
@@ -650,7 +654,9 @@ export class Output {
 
   #finishAll(window: Window | undefined, closing: Closing, results: Results): void {
     const { isFlat } = closing;
-    for (const [index, type] of this.plan.aggregations.entries()) {
+    let index = -1;
+    for (const type of this.plan.aggregations) {
+      index += 1;
       const result = window?.accumulator.result(type, isFlat);
       const total = isFlat ? this.#histogramTotal : undefined;
       const sum = typeof result === "object" ? result : total && emptied(total);
@@ -670,15 +676,18 @@ export class Output {
     let totalBefore: number | undefined;
     let hasReset = false;
     let isFirst = false;
-    for (const [place, step] of steps.entries()) {
+    let place = -1;
+    for (const step of steps) {
+      place += 1;
       if (step.type === "rollup") return this.#forward(value, closing, results);
       const { transformation } = step;
       const goesOn = closing.isFlat && place === 0 && !kind.startsWith("histogram");
       if (goesOn && transformation === "Add") value ??= 0;
       if (transformation === "Reset") hasReset = true;
       else if (value !== undefined) {
-        isFirst = this.#memories[index * steps.length + place] === undefined;
-        const memory = (this.#memories[index * steps.length + place] ??= createMemory());
+        const at = index * steps.length + place;
+        isFirst = this.#memories[at] === undefined;
+        const memory = this.#memories[at] ?? this.#addMemory(at);
         totalBefore = transformation === "Add" ? memory.total : undefined;
         value = transform(transformation, value, endMillis, memory);
       }
@@ -698,6 +707,14 @@ export class Output {
     // failover.
     const resetMillis = endMillis + Math.max(1, Math.floor(windowMillis / 2));
     if (hasReset) results.emit(this, this.keys[index] ?? "", resetMillis, 0);
+  }
+
+  #addMemory(at: number): StepMemory {
+    const memory = createMemory();
+    this.#memories[at] = memory;
+    // A copy has the exact size; V8 has reserved 17 slots for the array that grew in place.
+    this.#memories = this.#memories.slice();
+    return memory;
   }
 
   /** Emits a native histogram. Its plan has one aggregation, and either no step or only `Add`. */

@@ -14,21 +14,21 @@ import { CensusTaker } from "./census-taker.ts";
 /** The number of closed epochs in the window. */
 export const epochsInWindow = 5;
 
-const fingerprintBits = 21;
+/** The table grows in these steps, whenever it is a quarter full, up to 8 MiB. */
+const slots = { first: 2 ** 15, factor: 8, max: 2 ** 21 };
 /** A fingerprint may lie in any of this many neighbouring slots, which share a cache line. */
 const ways = 4;
-const slotShift = 32 - fingerprintBits;
 /** Series are looked up in runs of this many. */
 const runLength = 256;
 const { stride, hash: hashColumn, labelsBegin, labelsEnd, samplesEnd } = seriesLayout;
 
 export class SeriesCounter {
   readonly #countBy: string;
-  readonly #fingerprints = new Int32Array(1 << fingerprintBits);
+  #fingerprints = new Int32Array(slots.first);
+  #usedSlots = 0;
   readonly #hashes = new Int32Array(runLength);
   readonly #fetched = new Int32Array(runLength);
   #open: CensusTaker;
-  #isEmpty = true;
   /** The encoded censuses of the closed epochs, oldest first, and their union. */
   #closed: readonly Uint8Array[] = [];
   #union: Uint8Array = new Uint8Array();
@@ -50,12 +50,9 @@ export class SeriesCounter {
     const bytes = viewOf(batch.bytes);
     let seed = 0;
     for (let at = 0; at < tenant.length; at++) seed = mix(seed + tenant.charCodeAt(at));
-    // Clearing the table only now spares its memory in an instance behind routers, which counts
-    // nothing.
-    if (this.#isEmpty) this.#fingerprints.fill(0);
-    this.#isEmpty = false;
     for (let first = 0; first < batch.seriesCount; first += runLength) {
       const count = Math.min(runLength, batch.seriesCount - first);
+      this.#makeRoom();
       this.#hashRun(layout, first, count, seed);
       this.#fetchRun(count);
       this.#addRun(layout, bytes, batch.numbers, first, count);
@@ -74,7 +71,8 @@ export class SeriesCounter {
   *rotate(): Generator<undefined> {
     const { census } = this.#open;
     this.#open = new CensusTaker(this.#countBy);
-    this.#isEmpty = true;
+    this.#fingerprints.fill(0);
+    this.#usedSlots = 0;
     const earlier = this.#closed.slice(1 - epochsInWindow);
     this.#closed = [...earlier, yield* census.encode()];
     // The newest epoch comes first, so that its keys get the room in full tables.
@@ -85,6 +83,14 @@ export class SeriesCounter {
   /** Encodes the census of the window, in steps. */
   *encode(): Generator<undefined, Uint8Array> {
     return Buffer.concat([yield* this.#open.census.encode(), this.#union]);
+  }
+
+  /** A larger table begins empty, so its series are added to the census once more. */
+  #makeRoom(): void {
+    const { length } = this.#fingerprints;
+    if (length === slots.max || this.#usedSlots < length / 4) return;
+    this.#fingerprints = new Int32Array(slots.factor * length);
+    this.#usedSlots = 0;
   }
 
   #hashRun(layout: Int32Array, first: number, count: number, seed: number): void {
@@ -103,6 +109,7 @@ export class SeriesCounter {
     const hashes = this.#hashes;
     const fetched = this.#fetched;
     const fingerprints = this.#fingerprints;
+    const slotShift = slotShiftOf(fingerprints);
     for (let index = 0; index < count; index++)
       fetched[index] = fingerprints[((hashes[index] ?? 0) >>> slotShift) & -ways] ?? 0;
   }
@@ -115,6 +122,7 @@ export class SeriesCounter {
     count: number,
   ): void {
     const fingerprints = this.#fingerprints;
+    const slotShift = slotShiftOf(fingerprints);
     let added = 0;
     const timesOf = (): readonly number[] => {
       const begin = layout[added - stride + samplesEnd] ?? 0;
@@ -134,7 +142,14 @@ export class SeriesCounter {
       added = place;
       const begin = layout[place + labelsBegin] ?? 0;
       const isTimed = this.#open.add(bytes, begin, layout[place + labelsEnd] ?? 0, hash, timesOf);
-      if (found === 0 && !isTimed) fingerprints[slot] = fingerprint;
+      if (found !== 0 || isTimed) continue;
+      fingerprints[slot] = fingerprint;
+      this.#usedSlots += 1;
     }
   }
+}
+
+/** The shift that leaves as many bits of a hash as the table has slots. */
+function slotShiftOf(fingerprints: Int32Array): number {
+  return Math.clz32(fingerprints.length) + 1;
 }

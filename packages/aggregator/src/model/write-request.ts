@@ -113,8 +113,8 @@ export class SeriesSamples {
   clear(): void {
     if (this.histograms.size > 0) this.histograms.clear();
     if (this.markers.size > 0) this.markers.clear();
-    this.timesMillis.length = 0;
-    this.values.length = 0;
+    // Setting the length to 0 would free the arrays' room, which the next series needs again.
+    while (this.timesMillis.pop() !== undefined) this.values.pop();
     this.startMillis = 0;
   }
 }

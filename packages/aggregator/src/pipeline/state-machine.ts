@@ -64,7 +64,13 @@ import { countRefused, followResults } from "./sent-results.ts";
  * A result that waits for the end of its closing. A staleness marker has no value, as a NaN could
  * lose its bits.
  */
-type Result = readonly [SeriesKey, number, number | NativeHistogram | undefined, Plan, number?];
+interface Result {
+  readonly key: SeriesKey;
+  readonly atMillis: number;
+  readonly value: number | NativeHistogram | undefined;
+  readonly plan: Plan;
+  readonly startMillis: number;
+}
 
 /** Closing windows or forgetting series, from its first entry until `done`. */
 interface Operation {
@@ -261,9 +267,12 @@ export class StateMachine {
   /** Hands the results of the window that is being closed to `emit`, in slices. */
   *results(emit: Emit): Generator<undefined> {
     const { results = [] } = this.#operation ?? {};
-    for (const [at, [key, atMillis, value, plan, startMillis]] of results.entries()) {
+    const emitOne = ({ key, atMillis, value, plan, startMillis }: Result): void =>
       emit(key, atMillis, value ?? staleMarker, plan, startMillis);
-      if (at % resultsPerSlice === resultsPerSlice - 1) yield;
+    for (let first = 0; first < results.length; first += resultsPerSlice) {
+      const slice = results.slice(first, first + resultsPerSlice);
+      slice.forEach(emitOne);
+      if (slice.length === resultsPerSlice) yield;
     }
   }
 
@@ -448,10 +457,10 @@ export class StateMachine {
     yield* aggregation.close(
       windowMillis,
       window.endMillis,
-      (key, atMillis, value, plan, start) => {
-        const isMarker = typeof value === "number" && isStaleMarker(value);
-        if (isCompanion(key, plan) && key !== results.at(-1)?.[0]) this.companions.made += 1;
-        results.push([key, atMillis, isMarker ? undefined : value, plan, start ?? 0]);
+      (key, atMillis, given, plan, startMillis = 0) => {
+        const value = typeof given === "number" && isStaleMarker(given) ? undefined : given;
+        if (isCompanion(key, plan) && key !== results.at(-1)?.key) this.companions.made += 1;
+        results.push({ key, atMillis, value, plan, startMillis });
       },
       hasSlowSenders === true ? (slowReachedMillis ?? Infinity) : undefined,
       // The results of another release say which companions there are.

@@ -90,6 +90,7 @@ interface Sending extends Retrying {
  */
 export class RemoteWriter {
   readonly #receiver: Receiver;
+  readonly #name: string;
   readonly #dependencies: RemoteWriterDependencies;
   readonly #sender: RequestSender;
   readonly #total = new Tally();
@@ -123,6 +124,7 @@ export class RemoteWriter {
   constructor(receiver: Receiver, dependencies: RemoteWriterDependencies) {
     checkReceiver(receiver);
     this.#receiver = receiver;
+    this.#name = receiverName(receiver);
     this.#dependencies = dependencies;
     this.#sizeLimit = new SizeLimit(dependencies.clock);
     this.#sender = new RequestSender(receiver, dependencies);
@@ -133,7 +135,7 @@ export class RemoteWriter {
    * it.
    */
   get name(): string {
-    return receiverName(this.#receiver);
+    return this.#name;
   }
 
   /**

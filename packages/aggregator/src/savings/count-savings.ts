@@ -59,47 +59,61 @@ export function* countSavings(aggregation: Aggregation): Generator<undefined, Ta
   const total = new Tally();
   const byRule = new Map<AggregationSnapshot | undefined, Tally>();
   const tallyOf = (rule: AggregationSnapshot | undefined): Tally =>
-    byRule.getOrInsertComputed(rule, () => new Tally());
+    byRule.getOrInsertComputed(rule, newTally);
   const simpleOrigins = new Map<string, Origin>();
   /** The place in `reached` of each output that several bindings lead to. */
   const shared = new Map<Output, readonly [Tally, number]>();
-  let work = 0;
-  for (const [id, binding] of bindings.entries()) {
-    if (++work > workPerSlice) work = (yield) ?? 0;
-    const series = counts[id] ?? 0;
-    if (binding === undefined || series === 0) continue;
-    // Where one rule with one output is in force, the first binding speaks for all others.
-    const [first, second] = binding.outputs;
-    const isSimple = binding.scope.isSimple && second === undefined && !isConverted(first);
-    let origin = isSimple ? simpleOrigins.get(binding.signature) : undefined;
-    origin ??= knownOrigins.get(binding);
-    if (origin === undefined) {
-      origin = originOf(aggregation, binding, examples[id] ?? 0);
-      if (origin === undefined) continue;
-      knownOrigins.set(binding, origin);
-      work += 50;
+  const reach = (output: Output, rule: AggregationSnapshot | undefined, series: number): void => {
+    const known = shared.get(output);
+    if (known !== undefined) {
+      const [{ reachedInputs }, place] = known;
+      reachedInputs[place] = (reachedInputs[place] ?? 0) + series;
+      return;
     }
-    if (isSimple && origin.ofOutputs[0]?.aggregate.outputs.length === 1)
-      simpleOrigins.set(binding.signature, origin);
+    const tally = tallyOf(rule);
+    if (output.bindings > 1) shared.set(output, [tally, tally.reached.length]);
+    tally.outputs += output.keys.length;
+    tally.reached.push(output);
+    tally.reachedInputs.push(series);
+  };
+  /** @returns The amount of work. */
+  const count = (binding: Binding, series: number, row: number): number => {
+    const { outputs, signature } = binding;
+    let work = 0;
+    // Where one rule with one output is in force, the first binding speaks for all others.
+    const isSimple = binding.scope.isSimple && outputs.length < 2 && !isConverted(outputs[0]);
+    let origin = isSimple ? simpleOrigins.get(signature) : undefined;
+    if (origin === undefined) {
+      origin = knownOrigins.get(binding);
+      if (origin === undefined) {
+        origin = originOf(aggregation, binding, row);
+        if (origin === undefined) return work;
+        knownOrigins.set(binding, origin);
+        work = 50;
+      }
+      if (isSimple && origin.ofOutputs[0]?.aggregate.outputs.length === 1)
+        simpleOrigins.set(signature, origin);
+    }
     if (origin.ofInputs.length > 0) addInputs(total, binding, series);
     for (const rule of origin.ofInputs) addInputs(tallyOf(rule), binding, series);
-    for (const [at, output] of binding.outputs.entries()) {
-      const known = shared.get(output);
-      if (known !== undefined) {
-        const [{ reachedInputs }, place] = known;
-        reachedInputs[place] = (reachedInputs[place] ?? 0) + series;
-        continue;
-      }
-      const tally = tallyOf(origin.ofOutputs[at]);
-      if (output.bindings > 1) shared.set(output, [tally, tally.reached.length]);
-      tally.outputs += output.keys.length;
-      tally.reached.push(output);
-      tally.reachedInputs.push(series);
-    }
+    let at = 0;
+    for (const output of outputs) reach(output, origin.ofOutputs[at++], series);
+    return work;
+  };
+  // The work is done in plain functions, since V8 optimizes a generator's own loop poorly.
+  for (let id = 0, work = 0; id < bindings.length; id++) {
+    if (++work > workPerSlice) work = (yield) ?? 0;
+    const binding = bindings[id];
+    const series = counts[id] ?? 0;
+    if (binding !== undefined && series > 0) work += count(binding, series, examples[id] ?? 0);
   }
   yield* countLaterStages(aggregation, [...byRule.values()]);
   for (const { outputs } of byRule.values()) total.outputs += outputs;
   return { total, byRule };
+}
+
+function newTally(): Tally {
+  return new Tally();
 }
 
 function addInputs(tally: Tally, { isPassedThrough }: Binding, series: number): void {

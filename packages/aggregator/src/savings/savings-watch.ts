@@ -17,7 +17,7 @@ export interface SavingsDependencies extends Pick<Runtime, "clock" | "timers"> {
 
 /** The most rules that are reported by name. */
 const maxRules = 200;
-/** Series are counted twice in the shortest window, within these bounds. */
+/** Series are counted once in the shortest window, within these bounds. */
 const minPauseMillis = 2_500;
 const maxPauseMillis = 30_000;
 const minuteMillis = 60_000;
@@ -53,8 +53,8 @@ export class SavingsWatch {
       if (aggregation === undefined) continue;
       this.#report(await inTurns(timers, countSavings(aggregation)));
       await this.#keep(aggregation);
-      const halves = aggregation.closed.map(([windowMillis]) => windowMillis / 2);
-      millis = halves.length === 0 ? 0 : Math.min(maxPauseMillis, ...halves);
+      const lengths = aggregation.closed.map(([windowMillis]) => windowMillis);
+      millis = lengths.length === 0 ? 0 : Math.min(maxPauseMillis, ...lengths);
       millis = Math.max(minPauseMillis, millis);
     }
   }

@@ -201,3 +201,13 @@ test("usual sizes outlast a pause of the rounds, although the first one after it
   round(14, []);
   assert.deepEqual(round(15, [...large, ...users(3_000, 0)]), ["api"]);
 });
+
+test("series that are seen again while the table of fingerprints grows count once", () => {
+  const series = batch(range(20_000).map((number) => `m{n="${number}"}`));
+  const [once, often] = [new SeriesCounter("job"), new SeriesCounter("job")];
+  once.add("", series);
+  for (const _ of range(3)) often.add("", series);
+  const { m = 0 } = countsOf(once, "metrics");
+  assert.ok(Math.abs(m - 20_000) < 2_000, `counted ${m}`);
+  assert.deepEqual(countsOf(often, "metrics"), { m });
+});
