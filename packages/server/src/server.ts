@@ -108,7 +108,12 @@ export async function startServer(
     timers: new NodeTimers(),
     random: new NodeRandom(),
     logger,
-    metrics: createNodeMetrics(allMethodNames(), options.member.hasExtensiveMetrics, clock),
+    metrics: createNodeMetrics(
+      allMethodNames(),
+      options.member.hasExtensiveMetrics,
+      clock,
+      options.hasProcessMetrics,
+    ),
     tracing: tracing && (await startTracing({ ...tracing, version: softwareVersion }, logger)),
     maxConnections: maxConnectionsOf(listenClientUrls.length + httpUrls.length),
   };

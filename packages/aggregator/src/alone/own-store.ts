@@ -5,6 +5,9 @@ import { join } from "node:path";
 import { type JsonLogger, type Logger, messageOf } from "@quorate/platform";
 import type { RunningServer } from "@quorate/server";
 
+/** The member has nobody to send heartbeats to. Its ticks only end leases and overdue requests. */
+const heartbeatMillis = 500;
+
 /** Starts a member that listens only at `endpoints`, its Unix socket, and waits until it serves. */
 export async function startOwnStore(
   dataDirectory: string,
@@ -35,7 +38,10 @@ export async function startOwnStore(
     logger.lastWords("stopping at once: the store cannot go on", { error: messageOf(error) });
     process.exit(1);
   };
-  const server = await startServer({ ...loaded.options, member }, quieter(logger), {
+  const cluster = { ...loaded.options.cluster, heartbeatMillis };
+  // The aggregator measures the process itself.
+  const options = { ...loaded.options, member, cluster, hasProcessMetrics: false };
+  const server = await startServer(options, quieter(logger), {
     onFatal,
     onRemoved: () => onFatal("its only member was removed"),
   });

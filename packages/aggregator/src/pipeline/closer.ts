@@ -10,6 +10,7 @@ import { type Backlog, findBacklog, findFastRules } from "../aggregate/warnings.
 import { closingOf, type ClosingView } from "../decide/closing.ts";
 import { type FlushWindow, passThroughWindow, type PassThroughProgress } from "../model/flush.ts";
 import type { Watermark } from "../model/routed-part.ts";
+import { nextTick } from "../model/next-tick.ts";
 import { patientLatenesses, tickMillis } from "../model/times.ts";
 import type { Entry, Settings } from "../storage/entry.ts";
 import type { Log } from "./log.ts";
@@ -112,10 +113,12 @@ export class Closer {
    */
   async run(): Promise<void> {
     const { term, timers, problem } = this.#dependencies;
-    const millis = Math.min(tickMillis, this.#options.latenessMillis / 4);
+    const millis = this.#options.latenessMillis / 4;
+    const pause = (): Promise<boolean> =>
+      millis < tickMillis ? sleep(timers, millis, term.signal) : nextTick(timers, term.signal);
     let work: Promise<void> | undefined;
     let failure: { readonly error: unknown } | undefined;
-    while (failure === undefined && (await sleep(timers, millis, term.signal))) {
+    while (failure === undefined && (await pause())) {
       // Senders that must retry, or that await an acknowledgement, still hold samples of open
       // windows.
       if (problem() !== undefined) continue;

@@ -2,7 +2,8 @@ import { type Client, EtcdError } from "@quorate/client";
 import { encodeCandidate, leaderPart } from "@quorate/placement";
 import { type Logger, messageOf, redactUrl, sleep } from "@quorate/platform";
 import { openSession } from "@quorate/recipes";
-import { retryMillis, tickMillis } from "../model/times.ts";
+import { nextTick } from "../model/next-tick.ts";
+import { retryMillis } from "../model/times.ts";
 import type { Candidate, SetKeys } from "./in-sync.ts";
 
 export interface CandidacyOptions {
@@ -78,7 +79,7 @@ export class Candidacy {
         await keys.waitFor(revision, signal);
       }
       this.#findSameIds();
-      await sleep(client.runtime.timers, tickMillis, signal);
+      await nextTick(client.runtime.timers, signal);
     }
   }
 

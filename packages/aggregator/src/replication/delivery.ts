@@ -24,6 +24,7 @@ import {
 } from "../model/flush.ts";
 import type { FormerOwner } from "../model/ownership.ts";
 import { decodeQueued } from "../model/queued-request.ts";
+import { nextTick } from "../model/next-tick.ts";
 import { formerOwnerMillis, patienceMillis, tickMillis } from "../model/times.ts";
 import type { Log } from "../pipeline/log.ts";
 import type { Senders } from "../pipeline/senders.ts";
@@ -147,7 +148,10 @@ export class Delivery {
 
   /** Sends until the term ends. @throws The reason of the term's signal. */
   async run(): Promise<void> {
-    const dispatching = this.#repeat(async () => this.#dispatch(), dispatchMillis);
+    const dispatching = this.#repeat(
+      async () => this.#dispatch(),
+      (timers, signal) => sleep(timers, dispatchMillis, signal),
+    );
     await Promise.all([dispatching, this.#publish(), this.#watchFormerOwners()]);
     await Promise.all(this.#running.values());
   }
@@ -196,10 +200,10 @@ export class Delivery {
   }
 
   /** Repeats a step until the term ends, with a pause whenever it has nothing to do. */
-  async #repeat(step: Step, pauseMillis = tickMillis): Promise<void> {
+  async #repeat(step: Step, pause = nextTick): Promise<void> {
     const { client, term } = this.#dependencies;
     do await this.#drain(step);
-    while (await sleep(client.runtime.timers, pauseMillis, term.signal));
+    while (await pause(client.runtime.timers, term.signal));
   }
 
   async #drain(step: Step): Promise<void> {

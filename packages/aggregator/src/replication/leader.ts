@@ -16,6 +16,7 @@ import { type Logger, sleep, type Timers, within } from "@quorate/platform";
 import { idOf } from "../decide/election.ts";
 import { Fifo } from "../model/fifo.ts";
 import { NotReadyError } from "../model/not-ready-error.ts";
+import { nextTick } from "../model/next-tick.ts";
 import { lagMillis, tickMillis } from "../model/times.ts";
 import type { Log } from "../pipeline/log.ts";
 import type { Senders } from "../pipeline/senders.ts";
@@ -167,7 +168,7 @@ export class Leader implements Term {
     const { timers, keys, resumedTerm } = this.#dependencies;
     const kept = keys && !resumedTerm ? this.#keepSet(keys).finally(() => this.end()) : undefined;
     kept?.catch(() => undefined);
-    while (await sleep(timers, tickMillis, this.signal)) this.#tick();
+    while (await nextTick(timers, this.signal)) this.#tick();
     await kept;
   }
 

@@ -5,6 +5,7 @@
 import { type Client, EtcdError } from "@quorate/client";
 import { type Logger, nextTurn, sleep, within } from "@quorate/platform";
 import { passThroughWindow, progressId } from "../model/flush.ts";
+import { nextTick } from "../model/next-tick.ts";
 import { requestMillis, tickMillis } from "../model/times.ts";
 import { Closer, type CloserDependencies, type CloserOptions } from "../pipeline/closer.ts";
 import type { Log } from "../pipeline/log.ts";
@@ -225,7 +226,7 @@ export class Leadership {
 
   async #queueLastSamples(): Promise<void> {
     const { timers } = this.#dependencies.client.runtime;
-    while (await sleep(timers, tickMillis, this.leader.signal))
+    while (await nextTick(timers, this.leader.signal))
       while (this.sequencer?.queueLastSamples() === true) await nextTurn(timers);
   }
 
@@ -274,6 +275,6 @@ export class Leadership {
       } catch (error) {
         if (!(error instanceof EtcdError)) throw error;
       }
-    } while (await sleep(client.runtime.timers, tickMillis, signal));
+    } while (await nextTick(client.runtime.timers, signal));
   }
 }

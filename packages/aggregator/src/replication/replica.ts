@@ -24,6 +24,7 @@ import {
   type RoutedPart,
   type Watermark,
 } from "../model/routed-part.ts";
+import { nextTick } from "../model/next-tick.ts";
 import { requestMillis, retryMillis, tickMillis } from "../model/times.ts";
 import { configOf } from "../pipeline/config.ts";
 import { Log, type LogOptions } from "../pipeline/log.ts";
@@ -349,7 +350,7 @@ export class Replica {
   }
 
   async #maintain(log: Log): Promise<void> {
-    while (await sleep(this.#dependencies.client.runtime.timers, tickMillis, this.#closed.signal)) {
+    while (await nextTick(this.#dependencies.client.runtime.timers, this.#closed.signal)) {
       this.watch.tick();
       log.maintain();
       const watermark = this.#watermark();

@@ -116,6 +116,8 @@ export interface MemberOptions {
 export interface ServerOptions {
   readonly cluster: ClusterOptions;
   readonly member: MemberOptions;
+  /** False for a member inside another program, which measures the process itself. @default true */
+  readonly hasProcessMetrics?: boolean;
 }
 
 /**

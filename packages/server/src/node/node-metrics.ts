@@ -43,8 +43,9 @@ export function createNodeMetrics(
   rpcMethods: readonly RpcMethodName[],
   isExtensive: boolean,
   clock: Clock,
+  hasProcessMetrics: boolean = true,
 ): NodeMetrics {
-  const metrics = createMemberMetrics({ rpcMethods, isExtensive });
+  const metrics = createMemberMetrics({ rpcMethods, isExtensive, hasProcessMetrics });
   const i = metrics.instruments;
   const writtenBytes = i.etcd_disk_wal_write_bytes_total;
   const massDeletions = new MassDeletions(i, clock);
