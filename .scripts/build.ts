@@ -62,7 +62,15 @@ const forNode: BuildOptions = {
   },
   plugins: [stamp],
   checks: { bundlerTimings: false },
-  output: { comments: { jsdoc: false } },
+  output: {
+    comments: { jsdoc: false },
+    // V8 keeps each script's text, with two bytes for every character if one of them needs that.
+    minify: {
+      compress: false,
+      mangle: false,
+      codegen: { removeWhitespace: false, asciiOnly: true },
+    },
+  },
 };
 
 /** The servers and the libraries share their chunks, so that a process has each class once. */

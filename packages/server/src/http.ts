@@ -1,5 +1,5 @@
 /** The HTTP/1.1 server of a member: health, version, metrics. */
-import { createServer, type RequestListener, type Server } from "node:http";
+import type { RequestListener, Server } from "node:http";
 import { AlarmType } from "@quorate/api";
 import { createMetricsHandler } from "@quorate/telemetry";
 import {
@@ -22,6 +22,9 @@ import type { EmbeddedClient } from "./services/embedded/embedded-client.ts";
 import type { ServiceContext } from "./services/service-context.ts";
 import { failureError } from "./services/status.ts";
 import { protocolVersion } from "./version.ts";
+
+// An import of this module would load all of `fetch` too.
+const { createServer } = process.getBuiltinModule("node:http");
 
 /** Settings of the HTTP server, and the client that its JSON gateway calls. */
 export interface HttpOptions {

@@ -9,7 +9,7 @@
  * ◄── {"result":{"header":{…},"events":[…]}}
  * ```
  */
-import { type IncomingMessage, type Server, ServerResponse } from "node:http";
+import type { IncomingMessage, Server } from "node:http";
 import { toWireError } from "@quorate/api";
 import { admitRequest, type GuardOptions, toSendable } from "@quorate/http";
 import type { WebSocket, WebSocketServer } from "ws";
@@ -23,6 +23,9 @@ import {
   type JsonConnection,
   type JsonGatewayOptions,
 } from "./json-call.ts";
+
+// An import of this module would load all of `fetch` too.
+const { ServerResponse } = process.getBuiltinModule("node:http");
 
 /** Settings of {@link JsonSockets}. */
 export interface JsonSocketsOptions extends JsonGatewayOptions, GuardOptions {}

@@ -1,6 +1,5 @@
 /** Gives a process' {@link Recovery} its disk, its connections to the peers, and its listeners. */
 import { chmod } from "node:fs/promises";
-import { createServer } from "node:http";
 import { basename, join, resolve } from "node:path";
 import { PortServer } from "@quorate/grpc";
 import { anyone, createRouter, type GuardOptions, type RouteTable } from "@quorate/http";
@@ -31,6 +30,9 @@ import { PeerSockets } from "../peer/peer-sockets.ts";
 import { openCertificates } from "../tls/member-certificates.ts";
 import { recoveryRoutes, rootCertificate } from "./recovery-routes.ts";
 import { standbyRoutes } from "./standby-routes.ts";
+
+// An import of this module would load all of `fetch` too.
+const { createServer } = process.getBuiltinModule("node:http");
 
 /**
  * The longest path of a unix socket on macOS; Linux allows four bytes more. Node cuts a longer one
