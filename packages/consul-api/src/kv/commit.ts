@@ -66,12 +66,18 @@ export async function putUnread(
     .txn()
     .if(compare.value(key, "==", value))
     .else(op.put(key, value));
-  const { succeeded: hasHeader } = await client
+  const unlessHeaded = client
     .txn()
     .if(compare.value(key, ">", headed.begin), compare.value(key, "<", headed.end))
-    .else(unlessSame.nested())
+    .else(unlessSame.nested());
+  // etcd 3.4 checks no permission of a nested step, but that of an outer step which never runs.
+  const outcome = await client
+    .txn()
+    .if(compare.version(key, "<", 0))
+    .then(op.delete(key))
+    .else(unlessHeaded.nested())
     .commit(call);
-  return !hasHeader;
+  return !outcome.succeeded && !outcome.results[0].succeeded;
 }
 
 /** @returns Undefined if a row has changed. @throws Errors of the store. */

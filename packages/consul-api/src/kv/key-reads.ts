@@ -40,7 +40,7 @@ interface Reading extends KeyRead {
   readonly caller: Caller;
   readonly access: KeyAccess;
   readonly spans: readonly Span[];
-  /** As in `ScanParts`. */
+  /** The revision up to which a list of names needs no values. */
   readonly lastingUpTo: number | undefined;
 }
 
@@ -58,7 +58,7 @@ interface Survey {
   readonly holders: ReadonlySet<string>;
   /** The first of them. */
   readonly orphans: readonly KeyValue[];
-  /** For a list of names: whether all rows were seen, and none of them can end with a session. */
+  /** Whether a list of names has seen all its rows, and none of them can end with a session. */
   readonly isLasting?: boolean;
 }
 
