@@ -26,6 +26,7 @@ export {
   namesOf,
   type Use,
 } from "./expressions/uses.ts";
+export { NameIndex } from "./expressions/name-index.ts";
 export { maySelect, mentions, wordsOf } from "./expressions/words.ts";
 export { FamilyTypes } from "./family-types.ts";
 export { convertRules } from "./import/convert.ts";

@@ -53,6 +53,7 @@ export {
   parseText,
   RuleDocumentError,
 } from "./document/parse-rules.ts";
+export { parseNodes } from "./document/json-nodes.ts";
 export { parseYaml } from "./document/parse-yaml.ts";
 export { plainRules } from "./document/plain-rules.ts";
 export { planChanges } from "./document/plan-changes.ts";

@@ -1,10 +1,4 @@
-import {
-  admitsName,
-  DelayCheck,
-  namesOf,
-  type PlacedExpression,
-  type Use,
-} from "@quorate/rule-tools";
+import { DelayCheck, type PlacedExpression } from "@quorate/rule-tools";
 import { parseSelector } from "@quorate/rules";
 import type { CutOverEffect } from "../rules/cut-over-effects.ts";
 import { listed } from "../text/listed.ts";
@@ -20,16 +14,11 @@ export function withConcernedAlerts(
     const selected = effect.selectors
       .flatMap((text) => parseSelector(text).alternatives)
       .map((matchers) => ({ matchers }));
-    const alerts = check.alertsReading((use) => selected.some((each) => mayShareName(each, use)));
+    const alerts = check.alertsReading(selected);
     const sentence =
       alerts.length === 0
         ? "No known alert reads these metrics."
         : `Alerts that read these metrics: ${listed(alerts)}.`;
     return { ...effect, alerts, message: `${effect.message} ${sentence}` };
   });
-}
-
-function mayShareName(one: Pick<Use, "matchers">, other: Pick<Use, "matchers">): boolean {
-  const names = namesOf(one) ?? namesOf(other);
-  return names?.some((name) => admitsName(one, name) && admitsName(other, name)) ?? true;
 }

@@ -15,6 +15,7 @@ import { type Census, isChanged, type Servers, sumOf, takeCensus } from "./proof
 import { Judge, notRun, type Outcome, type RawSettings } from "./proof/judge.ts";
 import { type NativeNames, nativeNamesOf, withNativeNames } from "./proof/native-names.ts";
 import { type Reader, readersOf, renamed } from "./proof/readers.ts";
+import { Readership } from "./proof/readership.ts";
 import { allReadersOf } from "./proof/rule-readers.ts";
 import { type SampleRates, sampleRatesOf } from "./proof/samples.ts";
 import { type ServerDifference, serverDifferencesOf } from "./proof/server-differences.ts";
@@ -141,8 +142,9 @@ export async function verify(request: VerifyRequest): Promise<Verification> {
   const serverDifferences = await serverDifferencesOf(servers, sent, subjects, range);
 
   const judge = new Judge(servers, new Sizer(servers.raw, census), settings, range);
+  const readership = new Readership(subjects, readers);
   const concerned = readers.filter((reader) =>
-    subjects.some((each) => readsMetricOf(reader, each)),
+    readership.subjectsOf(reader).some((each) => readsMetricOf(reader, each)),
   );
   const outcomes = new Map<Reader, Outcome>();
   const unexplained = new Set<Reader>();
@@ -156,13 +158,13 @@ export async function verify(request: VerifyRequest): Promise<Verification> {
     const lacksMetric = [...reader.metrics].some((name) => census.get(name)?.aggregated === 0);
     if (outcome.verdict === "differs" && outcome.serverSetting === undefined && !lacksMetric)
       unexplained.add(reader);
-    const isReached = subjects.some((each) => reads(reader, each));
+    const isReached = readership.subjectsOf(reader).some((each) => reads(reader, each));
     outcomes.set(reader, withoutServerDifference(outcome, reader, serverDifferences, isReached));
   }
 
   const findings = {
-    subjects,
-    readers,
+    readership,
+    hasReaders: readers.some(({ expression }) => !expression.isScraperOnly),
     outcomes,
     unexplained,
     lacksReaders: problems.length > 0,
@@ -174,7 +176,7 @@ export async function verify(request: VerifyRequest): Promise<Verification> {
     ...range,
     saving: savingOf(ruled?.census ?? census, samples, subjects),
     rules: rules.sort(worstRuleFirst),
-    queries: readers.map((each) => queryOf(each, outcomes.get(each), subjects)).sort(worstFirst),
+    queries: readers.map((each) => queryOf(each, outcomes.get(each), readership)).sort(worstFirst),
     serverDifferences,
     warnings: [
       ...all.unseen,
@@ -307,9 +309,9 @@ async function compareVersions(servers: Servers): Promise<readonly string[]> {
 function queryOf(
   reader: Reader,
   outcome: Outcome | undefined,
-  subjects: readonly Subject[],
+  readership: Readership,
 ): VerifiedQuery {
-  const culprits = outcome?.verdict === "differs" ? culpritsOf(reader, subjects) : [];
+  const culprits = outcome?.verdict === "differs" ? culpritsOf(reader, readership) : [];
   const reason = reader.reason ?? "it reads nothing that has changed";
   return {
     ...(outcome ?? notRun(reader.expression.text, reason)),

@@ -5,11 +5,11 @@
  */
 import { predict, type Prediction } from "@quorate/planner";
 import {
-  admitsName,
   EffectTally,
   ExpressionCheck,
   type ExpressionReport,
   maySelect,
+  NameIndex,
   namesOf,
   offsetFor,
   type PlacedExpression,
@@ -96,10 +96,11 @@ export class ReaderCheck {
     if (types.size === 0) return broken;
     const others = this.#newlyBroken(inputs, before, after, types);
     const likely = new Map(Array.from(types, ([name, type]) => [name, oppositeOf(type)]));
+    const byText = Map.groupBy(inputs, ({ reader }) => reader.expression.text);
     const [first, second] = [new Set(broken.map(keyOf)), new Set(others.map(keyOf))];
     return [
-      ...broken.map((each) => (second.has(keyOf(each)) ? each : withDoubt(each, inputs, likely))),
-      ...others.flatMap((each) => (first.has(keyOf(each)) ? [] : withDoubt(each, inputs, types))),
+      ...broken.map((each) => (second.has(keyOf(each)) ? each : withDoubt(each, byText, likely))),
+      ...others.flatMap((each) => (first.has(keyOf(each)) ? [] : withDoubt(each, byText, types))),
     ];
   }
 
@@ -205,7 +206,7 @@ export class ReaderCheck {
     const rules = [...after.values()].flatMap(({ aggregationRules = [] }) => aggregationRules);
     const { scrapeIntervalMillis = 15_000, queryOffsetMillis } = this.timing;
     const options = { ...this.#planOptions, scrapeIntervalMillis, queryOffsetMillis, rules };
-    const check = new ExpressionCheck(concerned, options);
+    const check = new ExpressionCheck(concerned, options, this.readers.delayCheck);
     const [old, current] = [compile(before), compile(after)];
     const names = new Set(inputs.map(({ series }) => series.name));
     // The check supposes series of its own for empty selectors, also for recorded metrics.
@@ -235,10 +236,10 @@ export class ReaderCheck {
 /** Says of a reader that it breaks only with these types, and what to write. */
 function withDoubt(
   reader: BrokenReader,
-  inputs: readonly SupposedInput[],
+  byText: ReadonlyMap<string, readonly SupposedInput[]>,
   types: Types,
 ): BrokenReader {
-  const own = inputs.filter((each) => each.reader.expression.text === reader.text);
+  const own = byText.get(reader.text) ?? [];
   const doubts = [...new Set(own.map(({ series }) => series.name))].flatMap((name) => {
     const type = types.get(name);
     if (type === undefined) return [];
@@ -259,13 +260,13 @@ export function concernedBy(
   rules: readonly PlacedRule[],
   expressions: readonly PlacedExpression[],
 ): readonly PlacedExpression[] {
-  const alternatives = rules.flatMap(alternativesOf);
+  const index = new NameIndex<PlacedRule>();
+  for (const rule of rules)
+    for (const matchers of alternativesOf(rule)) index.add({ matchers }, rule);
   const isResult = resultTest(rules);
   const known = new Map<string, boolean>();
   const isConcerned = (name: string): boolean => {
-    const verdict =
-      known.get(name) ??
-      (alternatives.some((matchers) => admitsName({ matchers }, name)) || isResult(name));
+    const verdict = known.get(name) ?? (index.admitting(name).length > 0 || isResult(name));
     known.set(name, verdict);
     return verdict;
   };

@@ -4,6 +4,7 @@
  */
 import {
   admitsName,
+  NameIndex,
   namesOf,
   type Reader,
   seriesMatching,
@@ -48,12 +49,15 @@ export function supposeInputs(
   isRecorded: (name: string) => boolean,
   isSeen?: LabelTest,
 ): readonly SupposedInput[] {
-  const byName = Map.groupBy(
-    readers.flatMap((reader) =>
-      (namesOf(reader.use) ?? [undefined]).map((name) => ({ reader, name })),
-    ),
-    ({ name }) => name,
-  );
+  const byName = new Map<string | undefined, Reader[]>();
+  const unnamed = new NameIndex<Reader>();
+  for (const reader of readers) {
+    const names = namesOf(reader.use);
+    if (names === undefined) unnamed.add(reader.use, reader);
+    for (const name of names ?? [undefined]) byName.getOrInsert(name, []).push(reader);
+  }
+  const places = new Map(Array.from(byName.keys(), (name, place) => [name, place]));
+  const readNames = NameIndex.ofNames(byName.keys().filter((name) => name !== undefined));
   return rules.flatMap((placed) =>
     alternativesOf(placed).flatMap((matchers) => {
       const listed = namesOf({ matchers });
@@ -64,16 +68,21 @@ export function supposeInputs(
           if (series !== undefined) inputs.push({ ...placed, reader, series });
         }
       };
-      for (const [name, own] of byName) {
+      const near = [{ matchers }, ...resultSelectorsOf(placed.rule, listed)];
+      const names = [...new Set([undefined, ...near.flatMap((each) => readNames.meeting(each))])];
+      names.sort((one, other) => (places.get(one) ?? 0) - (places.get(other) ?? 0));
+      for (const name of names) {
         if (name === undefined) {
-          for (const { reader } of own)
+          for (const reader of unnamed.meeting({ matchers }))
             for (const each of listed ?? [undefined]) add(reader, reader.use.matchers, each);
-        } else if (listed?.includes(name) ?? (admitsName({ matchers }, name) && !isRecorded(name)))
-          for (const { reader } of own) add(reader, reader.use.matchers, name);
-        if (name === undefined) continue;
+          continue;
+        }
+        const own = byName.get(name) ?? [];
+        if (listed?.includes(name) ?? (admitsName({ matchers }, name) && !isRecorded(name)))
+          for (const reader of own) add(reader, reader.use.matchers, name);
         const set = new Set([nameLabel, ...placed.rule.tags.map((tag) => tag.name)]);
         for (const source of sourcesOf(placed.rule, matchers, name))
-          for (const { reader } of own) {
+          for (const reader of own) {
             const read = reader.use.matchers.filter(({ label }) => !set.has(label));
             add(reader, read, source);
           }
@@ -85,11 +94,15 @@ export function supposeInputs(
 
 /** Makes a test for the names that rules give to their results in place of the inputs' names. */
 export function resultTest(rules: readonly PlacedRule[]): (name: string) => boolean {
-  const recording = rules
-    .filter(({ rule }) => resultPatternsOf(rule).length > 0)
-    .flatMap((placed) => alternativesOf(placed).map((matchers) => ({ ...placed, matchers })));
+  const recording = new NameIndex<PlacedRule & Pick<Use, "matchers">>();
+  for (const placed of rules.filter(({ rule }) => resultPatternsOf(rule).length > 0))
+    for (const matchers of alternativesOf(placed))
+      for (const results of resultSelectorsOf(placed.rule, namesOf({ matchers })))
+        recording.add(results, { ...placed, matchers });
   return (name) =>
-    recording.some(({ rule, matchers }) => sourcesOf(rule, matchers, name).length > 0);
+    recording
+      .admitting(name)
+      .some(({ rule, matchers }) => sourcesOf(rule, matchers, name).length > 0);
 }
 
 /** A series that a reader selects whether or not the rule of an input matches it. */
@@ -113,6 +126,23 @@ function sourcesOf(
     const source = name.slice(start.length, name.length - end.length);
     const fits = source !== name && start + source + end === name;
     return fits && admitsName({ matchers }, source) ? source : [];
+  });
+}
+
+/**
+ * Selectors that admit at least the names that a rule gives to its results.
+ *
+ * @param inputs - The names of its inputs, if they can be listed.
+ */
+function resultSelectorsOf(
+  rule: PlacedRule["rule"],
+  inputs: readonly string[] | undefined,
+): readonly Pick<Use, "matchers">[] {
+  return resultPatternsOf(rule).flatMap((pattern) => {
+    const [start = "", end] = pattern.split("\n");
+    const names = end === undefined ? [start] : inputs?.map((name) => start + name + end);
+    if (names === undefined) return { matchers: [] };
+    return names.map((name) => ({ matchers: [new LabelMatcher(nameLabel, "=", name)] }));
   });
 }
 

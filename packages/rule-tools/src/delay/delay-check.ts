@@ -1,6 +1,7 @@
 /** Says whether alerts, recording rules and panels stay true although results arrive late. */
 import { formatMillis } from "@quorate/rules";
 import type { PlacedExpression } from "../expressions/find-expressions.ts";
+import { NameIndex } from "../expressions/name-index.ts";
 import { durationMillis } from "../expressions/replacement.ts";
 import { namesOf, type ParsedExpression, parseExpression, type Use } from "../expressions/uses.ts";
 import { errorOf, type Estimate, numberOf } from "./estimate.ts";
@@ -64,21 +65,30 @@ export class DelayCheck {
   /** The alerts and recording rules. */
   readonly rules: readonly PlacedExpression[];
   readonly #records = new Map<string, PlacedExpression[]>();
-  readonly #parsed = new Map<string, ParsedExpression>();
+  readonly #parsed: Map<string, ParsedExpression>;
+  /** The place of each rule in `rules`, by its selectors, and by each name that these list. */
+  readonly #bySelector = new NameIndex<number>();
+  readonly #byListedName = new Map<string, number[]>();
 
-  constructor(expressions: readonly PlacedExpression[]) {
+  /** @param similar - A check with many of the same texts, which need not be parsed again. */
+  constructor(expressions: readonly PlacedExpression[], similar?: DelayCheck) {
+    this.#parsed = similar === undefined ? new Map() : similar.#parsed;
     const rules = new Map<string, PlacedExpression>();
     for (const expression of expressions) {
       const { rule, text, place, timing } = expression;
       const key = JSON.stringify([place, text, timing, rule]);
       if (rule === undefined || rules.has(key)) continue;
-      const parsed = this.#parsed.get(text) ?? parseExpression(text);
-      if ("problem" in parsed) continue;
-      this.#parsed.set(text, parsed);
+      if ("problem" in this.parse(text)) continue;
       rules.set(key, expression);
       if (rule.kind === "record") this.#records.getOrInsert(rule.name, []).push(expression);
     }
     this.rules = [...rules.values()];
+    for (const [place, rule] of this.rules.entries()) {
+      for (const use of this.usesOf(rule)) {
+        this.#bySelector.add(use, place);
+        for (const name of namesOf(use) ?? []) this.#byListedName.getOrInsert(name, []).push(place);
+      }
+    }
   }
 
   /** The selectors of one of the rules. */
@@ -91,18 +101,21 @@ export class DelayCheck {
     return (namesOf(use) ?? []).flatMap((name) => this.#records.get(name) ?? []);
   }
 
-  /** The names of the alerts that have such a selector, or that read a recording rule with one. */
-  alertsReading(isConcerned: (use: Use) => boolean): readonly string[] {
-    const found = new Set<PlacedExpression>();
-    const reads = (use: Use): boolean =>
-      isConcerned(use) || this.recordsOf(use).some((record) => found.has(record));
-    for (let size = -1; size < found.size;) {
-      size = found.size;
-      for (const each of this.rules) if (this.usesOf(each).some(reads)) found.add(each);
-    }
-    return [
-      ...new Set([...found].flatMap(({ rule }) => (rule?.kind === "alert" ? rule.name : []))),
-    ];
+  /** The names of the alerts that may read a selector's metrics, also through recording rules. */
+  alertsReading(selectors: readonly Pick<Use, "matchers">[]): readonly string[] {
+    return this.#alertsFrom(selectors.flatMap((each) => this.#bySelector.meeting(each)));
+  }
+
+  /** The names of the alerts that read what some recording rules write, also through further ones. */
+  alertsBehind(records: readonly PlacedExpression[]): readonly string[] {
+    return this.#alertsFrom(records.flatMap((each) => this.#readersOf(each)));
+  }
+
+  /** Parses a text, and keeps the result for {@link judge}. */
+  parse(text: string): ReturnType<typeof parseExpression> {
+    const parsed = this.#parsed.get(text) ?? parseExpression(text);
+    if (!("problem" in parsed)) this.#parsed.set(text, parsed);
+    return parsed;
   }
 
   /** Returns undefined if the expression reads no results, or is not PromQL. */
@@ -147,6 +160,21 @@ export class DelayCheck {
     return { delay, culprits };
   }
 
+  #alertsFrom(places: readonly number[]): readonly string[] {
+    const found = new Set(places);
+    // The iterator of a set also visits what is added meanwhile.
+    for (const place of found)
+      for (const reader of this.#readersOf(this.rules[place])) found.add(reader);
+    const rules = [...found].sort((one, other) => one - other).map((at) => this.rules[at]?.rule);
+    return [...new Set(rules.flatMap((rule) => (rule?.kind === "alert" ? rule.name : [])))];
+  }
+
+  /** The places of the rules that read what a recording rule writes. */
+  #readersOf(expression: PlacedExpression | undefined): readonly number[] {
+    const { rule } = expression ?? {};
+    return (rule?.kind === "record" && this.#byListedName.get(rule.name)) || [];
+  }
+
   /** @param leastOffsetMillis - A query offset to try for all rules that have a smaller one. */
   #evaluate(
     top: PlacedExpression,
@@ -158,7 +186,7 @@ export class DelayCheck {
     let delayMillis = 0;
     const estimate = (expression: PlacedExpression, depth: number): Estimate => {
       const { text, rule, timing } = expression;
-      const parsed = this.#parsed.get(text) ?? parseExpression(text);
+      const parsed = this.parse(text);
       if ("problem" in parsed || depth > maxRecordingDepth) return numberOf(NaN);
       // A recording rule that reads its own metric gets this placeholder.
       known.set(expression, numberOf(NaN));

@@ -31,7 +31,7 @@ import { Policy, waiverOfWhole, waiverTexts } from "./policy.ts";
 import { counterAdvice, whyValueChanges, type Cadence, type Replacement } from "./replacement.ts";
 import { labelOf, SelectorIndex } from "./selector-index.ts";
 import { SupposedSeries } from "./supposed-series.ts";
-import { type Analysis, analyzeExpression, type Use } from "./uses.ts";
+import { type Analysis, analysisOf, type Use } from "./uses.ts";
 
 /** An expression whose result the change of rules would alter, with the reasons. */
 export interface BrokenExpression extends PlacedExpression {
@@ -103,20 +103,26 @@ export class ExpressionCheck {
   readonly #policy: Policy;
   readonly #delayCheck: DelayCheck;
 
-  constructor(expressions: readonly PlacedExpression[], options: CheckOptions) {
+  /** @param similar - A check that has parsed many of the same texts. */
+  constructor(
+    expressions: readonly PlacedExpression[],
+    options: CheckOptions,
+    similar?: DelayCheck,
+  ) {
     this.#options = options;
     this.#supposed = new SupposedSeries(options.rules);
     for (const rule of options.rules)
       for (const { name, value } of rule.tags)
         if (isFolded(rule, name)) this.#folds.add(`${name}=${value}`);
-    this.#policy = new Policy(expressions);
+    this.#policy = new Policy(expressions, similar);
     this.#delayCheck = this.#policy.delayCheck;
     const selections = new Map<string, Selection>();
     // Large accounts have many copies of a dashboard.
     const analyses = new Map<string, Analysis>();
     for (const expression of expressions.filter(({ isFragment }) => !isFragment)) {
       const key = JSON.stringify([expression.text, expression.timing]);
-      const analysis = analyses.get(key) ?? analyzeExpression(expression.text, expression.timing);
+      const analysis =
+        analyses.get(key) ?? analysisOf(this.#delayCheck.parse(expression.text), expression.timing);
       analyses.set(key, analysis);
       if ("uses" in analysis) {
         const uses = analysis.uses.map((use): [Use, Selection] => [

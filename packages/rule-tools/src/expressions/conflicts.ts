@@ -106,9 +106,7 @@ export function conflictsOf(
     const texts = new Set(misses.map(({ reader }) => reader.expression.text));
     const readers = [...texts].flatMap((text) => byText.get(text) ?? []);
     const direct = readers.flatMap(({ rule }) => (rule?.kind === "alert" ? rule.name : []));
-    const indirect = readers.some(({ rule }) => rule?.kind === "record")
-      ? delayCheck.alertsReading((use) => delayCheck.recordsOf(use).some((r) => texts.has(r.text)))
-      : [];
+    const indirect = delayCheck.alertsBehind(readers);
     const labels = misses.flatMap(({ needed }) =>
       needed.kind === "only" ? [...needed.names] : [],
     );

@@ -12,7 +12,7 @@
  * response of Grafana's API. A text that holds such a file, as in a ConfigMap, is parsed in turn.
  * Autoscalers and other controllers have their expressions under `query`.
  */
-import { parseYaml } from "@quorate/rules";
+import { parseNodes } from "@quorate/rules";
 import { Document, isAlias, isMap, isNode, isScalar, isSeq, type Scalar, type YAMLMap } from "yaml";
 import { withFilters } from "../suggest/rewrites.ts";
 import {
@@ -116,8 +116,7 @@ export class ExpressionFinder {
   }
 
   /**
-   * Collects the expressions of parsed JSON, which is much faster than {@link read}. They have no
-   * lines.
+   * Collects the expressions of parsed JSON. They have no lines.
    */
   readValue(file: string, value: unknown): void {
     const { contents } = new Document(value, { aliasDuplicateObjects: false });
@@ -132,7 +131,7 @@ export class ExpressionFinder {
   }
 
   #readText(text: string, lineInFile: (line: number) => number, around: Surroundings): void {
-    const { documents, problems, placeAt } = parseYaml(text, { uniqueKeys: false });
+    const { roots, problems, placeAt } = parseNodes(text);
     const [problem] = problems;
     if (problem !== undefined) {
       this.#problems.push(`${around.file}:${lineInFile(problem.line)}: ${problem.message}`);
@@ -140,8 +139,7 @@ export class ExpressionFinder {
     }
     const lineOf = (node: unknown): number =>
       lineInFile(placeAt(isNode(node) ? (node.range?.[0] ?? 0) : 0).line);
-    for (const { contents } of documents)
-      this.#walk("", contents, { ...around, lineOf, anchors: new Map() });
+    for (const root of roots) this.#walk("", root, { ...around, lineOf, anchors: new Map() });
   }
 
   #walk(key: string, node: unknown, around: Surroundings): void {

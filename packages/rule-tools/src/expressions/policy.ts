@@ -24,14 +24,20 @@ export class Policy {
   /** Judges the alerts and recording rules that may prevent a rule. */
   readonly delayCheck: DelayCheck;
   readonly #rules: DelayCheck;
+  readonly #byText: ReadonlyMap<string, readonly PlacedExpression[]>;
 
-  constructor(expressions: readonly PlacedExpression[]) {
-    const all = new DelayCheck(expressions.filter((each) => !isExempt(each)));
+  /** @param similar - A check that has parsed many of the same texts. */
+  constructor(expressions: readonly PlacedExpression[], similar?: DelayCheck) {
+    const all = new DelayCheck(
+      expressions.filter((each) => !isExempt(each)),
+      similar,
+    );
+    this.#byText = Map.groupBy(all.rules, ({ text }) => text);
     this.#rules = all;
     const isWaived = (rule: PlacedExpression, uses = all.usesOf(rule)): boolean =>
       uses.length > 0 && uses.every((use) => this.waiverOf(rule, use) !== undefined);
     const counting = all.rules.filter((rule) => !isWaived(rule));
-    this.delayCheck = counting.length === all.rules.length ? all : new DelayCheck(counting);
+    this.delayCheck = counting.length === all.rules.length ? all : new DelayCheck(counting, all);
   }
 
   /** Returns undefined if a selector may prevent a rule. */
@@ -43,9 +49,7 @@ export class Policy {
 
   #feedsAlert({ rule, text }: PlacedExpression): boolean {
     if (rule?.kind !== "record") return rule !== undefined;
-    const check = this.#rules;
-    const alerts = check.alertsReading((use) => check.recordsOf(use).some((r) => r.text === text));
-    return alerts.length > 0;
+    return this.#rules.alertsBehind(this.#byText.get(text) ?? []).length > 0;
   }
 }
 

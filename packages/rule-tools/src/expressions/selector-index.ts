@@ -1,6 +1,6 @@
 import type { LabelMatcher, Metric } from "@quorate/rules";
 import { nameLabel } from "../labels.ts";
-import { admitsName, namesOf } from "./uses.ts";
+import { NameIndex } from "./name-index.ts";
 
 /** Returns the value of a series' label; empty if the series lacks it. */
 export function labelOf({ name, labels }: Metric, label: string): string {
@@ -25,16 +25,11 @@ interface Candidates<T> {
  * thousands.
  */
 export class SelectorIndex<T extends Selecting> {
-  readonly #named = new Map<string, T[]>();
-  readonly #unnamed: T[] = [];
+  readonly #byName = new NameIndex<T>();
   readonly #candidates = new Map<string, Candidates<T>>();
 
   constructor(all: Iterable<T>) {
-    for (const each of all) {
-      const names = namesOf(each);
-      if (names === undefined) this.#unnamed.push(each);
-      for (const name of names ?? []) this.#named.getOrInsert(name, []).push(each);
-    }
+    for (const each of all) this.#byName.add(each, each);
   }
 
   select(metric: Metric): readonly T[] {
@@ -53,10 +48,7 @@ export class SelectorIndex<T extends Selecting> {
   #candidatesOf(name: string): Candidates<T> {
     const known = this.#candidates.get(name);
     if (known !== undefined) return known;
-    const all = [
-      ...(this.#named.get(name) ?? []),
-      ...this.#unnamed.filter((each) => admitsName(each, name)),
-    ];
+    const all = this.#byName.admitting(name);
     const listed = ({ matchers }: T): readonly LabelMatcher[] =>
       matchers.filter((each) => each.label !== nameLabel && each.literals() !== undefined);
     const texts = new Map<string, number>();

@@ -12,8 +12,9 @@ import {
   prometheusMetric,
 } from "@quorate/rules";
 import { detached, nameLabel } from "../labels.ts";
+import { NameIndex } from "./name-index.ts";
 import { labelOf } from "./selector-index.ts";
-import { admitsName, namesOf } from "./uses.ts";
+import { namesOf } from "./uses.ts";
 
 const maxModelsOfName = 8;
 const maxRulesOfName = 32;
@@ -34,7 +35,7 @@ interface Pattern {
 export class SupposedSeries {
   /** The ids of example series, keyed by metric name and then by how the change treats them. */
   readonly #models = new Map<string, Map<string, string>>();
-  readonly #changedNames: string[] = [];
+  readonly #changedNames = new NameIndex<string>();
   /** The rules' patterns, keyed by each metric name that they list. */
   readonly #rules = new Map<string, Pattern[]>();
 
@@ -58,14 +59,14 @@ export class SupposedSeries {
     if (models.has(fate) || models.size === maxModelsOfName) return;
     const ownName = detached(name);
     const ownId = detached(id);
-    if (fate !== "" && models.size === Number(models.has(""))) this.#changedNames.push(ownName);
+    if (fate !== "" && models.size === Number(models.has("")))
+      this.#changedNames.addName(ownName, ownName);
     this.#models.set(ownName, models.set(fate, ownId));
   }
 
   *of({ matchers, labels }: Pattern): Generator<Metric> {
     const names =
-      namesOf({ matchers }) ??
-      this.#changedNames.filter((name) => admitsName({ matchers }, name)).slice(0, maxNames);
+      namesOf({ matchers }) ?? this.#changedNames.meeting({ matchers }).slice(0, maxNames);
     for (const name of names.filter((each) => each !== "")) {
       const rules = this.#rules.get(name) ?? [];
       const all = [...labels, "instance", ...rules.flatMap((rule) => rule.labels)];

@@ -139,7 +139,11 @@ export type Analysis = { readonly uses: readonly Use[] } | { readonly problem: s
  *   name.
  */
 export function analyzeExpression(expression: string, timing?: Timing): Analysis {
-  const parsed = parseExpression(expression);
+  return analysisOf(parseExpression(expression), timing);
+}
+
+/** Does what {@link analyzeExpression} does, for a text that is parsed already. */
+export function analysisOf(parsed: ReturnType<typeof parseExpression>, timing?: Timing): Analysis {
   if ("problem" in parsed) return parsed;
   const uses = [...parsed.uses.values()];
   return { uses: uses.map((use) => (timing === undefined ? use : { ...use, timing })) };

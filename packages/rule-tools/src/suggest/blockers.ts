@@ -283,7 +283,8 @@ class BlockerSearch {
       each.text === old.text ? (judged === undefined ? [] : { ...each, text: judged.text }) : each,
     );
     const settings = { ...options, queryOffsetMillis, stored: input.streams ?? new Map() };
-    const { choices } = chooseIntervals([...others, draft], new DelayCheck(rules), settings);
+    const check = new DelayCheck(rules, input.readers.delayCheck);
+    const { choices } = chooseIntervals([...others, draft], check, settings);
     return choices.get(draft)?.intervalMillis !== undefined;
   }
 }

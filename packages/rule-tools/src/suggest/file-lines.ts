@@ -60,7 +60,13 @@ export class FileLines {
 
   /** The line that holds a character. */
   lineAt(offset: number): number {
-    return this.#starts.findLastIndex((start) => start <= offset);
+    let begin = 0;
+    for (let end = this.#starts.length; begin < end;) {
+      const middle = (begin + end) >>> 1;
+      if ((this.#starts[middle] ?? 0) <= offset) begin = middle + 1;
+      else end = middle;
+    }
+    return begin - 1;
   }
 
   /** The item between two characters. Comments after its last line are not its own. */

@@ -11,7 +11,8 @@ import {
   type ExpressionDelay,
 } from "../delay/delay-check.ts";
 import { rawStream, type Stream } from "../delay/result-age.ts";
-import { admitsName, namesOf, type Use } from "../expressions/uses.ts";
+import { NameIndex } from "../expressions/name-index.ts";
+import { namesOf, type Use } from "../expressions/uses.ts";
 import type { Family } from "./families.ts";
 import { isReadBy } from "./parts.ts";
 import { placeOf } from "./readers.ts";
@@ -51,9 +52,9 @@ export function chooseIntervals(
     choices.set(each, { intervalMillis: each.intervalsMillis[0] });
     for (const name of each.names) owners.getOrInsert(name, []).push(each);
   }
-  const known = [...new Set([...settings.stored.keys(), ...owners.keys()])];
+  const known = NameIndex.ofNames([...settings.stored.keys(), ...owners.keys()]);
   const streamsOf = (use: Use): readonly Stream[] =>
-    (namesOf(use) ?? ["", ...known.filter((name) => admitsName(use, name))]).flatMap((metric) => {
+    (namesOf(use) ?? ["", ...known.meeting(use)]).flatMap((metric) => {
       const parts = owners.get(metric)?.filter((each) => isReadBy(each, use)) ?? [];
       if (parts.length === 0) return settings.stored.get(metric) ?? rawStream;
       return parts.map((each) => {

@@ -1,13 +1,8 @@
 import type { DelayCheck } from "../delay/delay-check.ts";
 import type { PlacedExpression } from "../expressions/find-expressions.ts";
+import { NameIndex } from "../expressions/name-index.ts";
 import { isExempt, Policy, type Waiver, waiverOfWhole } from "../expressions/policy.ts";
-import {
-  admitsName,
-  type Analysis,
-  analyzeExpression,
-  namesOf,
-  type Use,
-} from "../expressions/uses.ts";
+import { type Analysis, analyzeExpression, type Use } from "../expressions/uses.ts";
 import { mentions, wordsOf } from "../expressions/words.ts";
 import type { FamilyTypes } from "../family-types.ts";
 import { storedNamesOf } from "../stored-names.ts";
@@ -46,8 +41,7 @@ export class Readers {
   /** All texts that cannot be parsed, with and without a waiver. */
   readonly unparsed: PlacedExpression[] = [];
   readonly #copies = new Map<PlacedExpression, readonly PlacedExpression[]>();
-  readonly #byName = new Map<string, Reader[]>();
-  readonly #others: Reader[] = [];
+  readonly #byName = new NameIndex<Reader>();
   /** What cannot be parsed, and may prevent a rule for the metrics among its words. */
   readonly #unparsed: { readonly place: string; readonly words: ReadonlySet<string> }[] = [];
 
@@ -91,12 +85,12 @@ export class Readers {
    * are not applied.
    */
   of(name: string): readonly Reader[] {
-    return this.#accepting(name).filter(({ waiver }) => waiver === undefined);
+    return this.#byName.admitting(name).filter(({ waiver }) => waiver === undefined);
   }
 
   /** Returns the selectors that accept a metric name, but may not prevent a rule. */
   waivedOf(name: string): readonly Reader[] {
-    return this.#accepting(name).filter(({ waiver }) => waiver !== undefined);
+    return this.#byName.admitting(name).filter(({ waiver }) => waiver !== undefined);
   }
 
   /**
@@ -116,10 +110,12 @@ export class Readers {
   addStoredNames(table: SeriesTable, types: FamilyTypes): void {
     for (const { name, role } of familiesOf(table, types)) {
       if (role !== "native-histogram" && role !== "gauge-histogram") continue;
-      const own = new Set(this.#accepting(name).map(({ expression }) => expression));
+      const own = new Set(this.#byName.admitting(name).map(({ expression }) => expression));
       const others = storedNamesOf(name).filter((each) => !table.metrics.has(each));
       const renamed = new Set([
-        ...others.flatMap((each) => this.#accepting(each)).map(({ expression }) => expression),
+        ...others
+          .flatMap((each) => this.#byName.admitting(each))
+          .map(({ expression }) => expression),
         ...this.unparsed.filter(({ text }) => others.some((each) => mentions(wordsOf(text), each))),
       ]);
       const analysis = analyzeExpression(`{__name__=${JSON.stringify(name)}}`);
@@ -142,18 +138,9 @@ export class Readers {
       this.#add({ use, place: placeOf(rule), expression });
   }
 
-  #accepting(name: string): readonly Reader[] {
-    const others = this.#others.filter(({ use }) => admitsName(use, name));
-    return [...(this.#byName.get(name) ?? []), ...others];
-  }
-
   #add(reader: Reader): void {
     this.all.push(reader);
-    const names = namesOf(reader.use);
-    if (names === undefined) this.#others.push(reader);
-    for (const name of names ?? []) {
-      this.#byName.getOrInsert(name, []).push(reader);
-    }
+    this.#byName.add(reader.use, reader);
   }
 }
 

@@ -1,3 +1,4 @@
+import { JsonTokens } from "./json-tokens.ts";
 import { checkDepth, checkValues, SyntaxFailure } from "./limits.ts";
 import { type Tree, type TreeOffsets } from "./tree.ts";
 
@@ -10,51 +11,42 @@ import { type Tree, type TreeOffsets } from "./tree.ts";
  * @throws {@link SyntaxFailure} past a limit, or for a key that is there twice.
  */
 export function readJsonTree(text: string, offsets: TreeOffsets): Tree | undefined {
-  try {
-    JSON.parse(text);
-  } catch {
-    return undefined;
-  }
-  return new JsonReader(text, offsets).read(1);
+  const tokens = JsonTokens.of(text);
+  return tokens && new JsonReader(tokens, offsets).read(1);
 }
 
-/** Reads a text that is known to be JSON. */
 class JsonReader {
-  readonly #text: string;
+  readonly #tokens: JsonTokens;
   readonly #offsets: TreeOffsets;
-  readonly #word = /[\w.+-]+/y;
-  #at = 0;
   #values = 0;
 
-  constructor(text: string, offsets: TreeOffsets) {
-    this.#text = text;
+  constructor(tokens: JsonTokens, offsets: TreeOffsets) {
+    this.#tokens = tokens;
     this.#offsets = offsets;
   }
 
   read(depth: number): Tree {
-    const first = this.#peek();
+    const first = this.#tokens.peek();
     this.#values += 1;
-    checkValues(this.#values, this.#at);
-    if (first === '"') return this.#readString();
+    checkValues(this.#values, this.#tokens.at);
+    if (first === '"') return this.#tokens.readString();
     if (first === "{" || first === "[") {
-      checkDepth(depth, this.#at);
-      this.#at += 1;
+      checkDepth(depth, this.#tokens.at);
+      this.#tokens.at += 1;
       const tree = first === "{" ? this.#readMap(depth) : this.#readList(depth);
-      this.#at += 1;
+      this.#tokens.at += 1;
       return tree;
     }
-    this.#word.lastIndex = this.#at;
-    const word = this.#word.exec(this.#text)?.[0] ?? "";
-    this.#at += word.length;
+    const word = this.#tokens.readWord();
     return word === "null" ? null : word;
   }
 
   #readMap(depth: number): Tree {
     const entries = new Map<string, Tree>();
     const offsets = new Map<string, number>();
-    while (this.#peek() !== "}") {
-      const offset = this.#at;
-      const key = this.#readString();
+    while (this.#tokens.peek() !== "}") {
+      const offset = this.#tokens.at;
+      const key = this.#tokens.readString();
       if (entries.has(key)) throw new SyntaxFailure(offset, "Map keys must be unique");
       offsets.set(key, offset);
       entries.set(key, this.read(depth + 1));
@@ -66,29 +58,11 @@ class JsonReader {
   #readList(depth: number): Tree {
     const items: Tree[] = [];
     const offsets: number[] = [];
-    while (this.#peek() !== "]") {
-      offsets.push(this.#at);
+    while (this.#tokens.peek() !== "]") {
+      offsets.push(this.#tokens.at);
       items.push(this.read(depth + 1));
     }
     this.#offsets.addList(items, offsets);
     return items;
-  }
-
-  #readString(): string {
-    const text = this.#text;
-    const begin = this.#at;
-    let end = begin + 1;
-    while (text[end] !== '"') end += text[end] === "\\" ? 2 : 1;
-    this.#at = end + 1;
-    const inner = text.slice(begin + 1, end);
-    return inner.includes("\\") ? String(JSON.parse(`"${inner}"`)) : inner;
-  }
-
-  /** Moves over blanks, commas and colons, and returns the character after them. */
-  #peek(): string {
-    for (; ; this.#at += 1) {
-      const character = this.#text.charAt(this.#at);
-      if (character === "" || !" \t\r\n,:".includes(character)) return character;
-    }
   }
 }

@@ -1,8 +1,8 @@
 /** The distinct expressions among the readers, and the metrics that each reads. */
 import {
-  admitsName,
   analyzeExpression,
   mentions,
+  NameIndex,
   namesOf,
   type PlacedExpression,
   Policy,
@@ -40,13 +40,14 @@ export function readersOf(
   rewrite = (expression: PlacedExpression): PlacedExpression => expression,
 ): readonly Reader[] {
   const policy = new Policy(expressions);
+  const index = NameIndex.ofNames(names);
   const all = new Map<string, Reader>();
   for (const expression of expressions) {
     const { text, timing, rule, place } = expression;
     const key = JSON.stringify([text, timing, rule, waiverOfWhole(expression)]);
     let reader = all.get(key);
     if (reader === undefined) {
-      reader = readerOf(rewrite(expression), policy, names);
+      reader = readerOf(rewrite(expression), policy, names, index);
       if (reader.expression.text !== text) reader = { ...reader, reason: reader.reason ?? renamed };
     }
     reader.places.push(`${place} (${expressionSource(expression)})`.trim());
@@ -55,7 +56,12 @@ export function readersOf(
   return [...all.values()];
 }
 
-function readerOf(expression: PlacedExpression, policy: Policy, names: readonly string[]): Reader {
+function readerOf(
+  expression: PlacedExpression,
+  policy: Policy,
+  names: readonly string[],
+  index: NameIndex<string>,
+): Reader {
   const waiver = waiverOfWhole(expression);
   const reader = { expression, places: [], nameless: [] };
   if (waiver !== undefined)
@@ -68,31 +74,10 @@ function readerOf(expression: PlacedExpression, policy: Policy, names: readonly 
     return { ...reader, uses: undefined, reason, metrics };
   }
   const uses = analysis.uses.filter((use) => policy.waiverOf(expression, use) === undefined);
-  const metrics = uses.flatMap(
-    (use) => namesOf(use) ?? names.filter((name) => admitsName(use, name)),
-  );
+  const metrics = uses.flatMap((use) => namesOf(use) ?? index.meeting(use));
   const reason = uses.length < analysis.uses.length ? waiverTexts.nameless : undefined;
   const nameless = analysis.uses
     .filter((use) => !uses.includes(use) && use.merge !== "presence")
     .map(({ text }) => text);
   return { ...reader, uses, reason, metrics: new Set(metrics), nameless };
-}
-
-/**
- * The readers of what some recording rules record, also through further ones. Recorded series reach
- * both servers as the raw one has made them, so comparing these readers would show nothing.
- */
-export function readersThrough(records: readonly Reader[], all: readonly Reader[]): Set<Reader> {
-  const found = new Set<Reader>();
-  const sources = new Set(records);
-  // The iterator of a set also visits what is added meanwhile.
-  for (const { expression } of sources) {
-    if (expression.rule?.kind !== "record") continue;
-    for (const reader of all) {
-      if (sources.has(reader) || !reader.metrics.has(expression.rule.name)) continue;
-      sources.add(reader);
-      found.add(reader);
-    }
-  }
-  return found;
 }

@@ -29,9 +29,11 @@ export async function serverDifferencesOf(
 ): Promise<readonly ServerDifference[]> {
   const differences: ServerDifference[] = [];
   let probed = 0;
-  const causes = subjects.filter(({ keepsSeries }) => !keepsSeries);
+  const explained = new Set(
+    subjects.flatMap(({ keepsSeries, metrics }) => (keepsSeries ? [] : [...metrics])),
+  );
   for (const [metric, counts] of census) {
-    if (!isChanged(counts) || causes.some(({ metrics }) => metrics.has(metric))) continue;
+    if (!isChanged(counts) || explained.has(metric)) continue;
     let setting = "write_relabel_configs, or a rule that is in force but not in the file";
     if (counts.aggregated > counts.raw) setting = "another sender writes to the aggregated side";
     else if (

@@ -7,6 +7,8 @@ export interface Subject {
   readonly name: string;
   /** The metrics of its inputs and of its results. */
   readonly metrics: ReadonlySet<string>;
+  /** The selectors of further metrics, without series today, whose readers it may break. */
+  readonly scope: readonly Use["matchers"][];
   /** The number of its input series, and what is stored in their place. */
   readonly before: number;
   readonly after: number;

@@ -3,6 +3,7 @@ import {
   admitsName,
   type Allowance,
   hasLabel,
+  NameIndex,
   namesOf,
   type PlacedExpression,
   type Use,
@@ -83,8 +84,11 @@ export async function subjectsOfRules(request: RulesRequest): Promise<RuleSubjec
     ({ rules: { mappingRules = [], rollupRules = [] } }) =>
       mappingRules.length + rollupRules.length > 0,
   );
+  const matching = new NameIndex<string>();
+  for (const [name, { alternatives }] of selectors)
+    for (const matchers of alternatives) matching.add({ matchers }, name);
   const inputs = [...census.keys()].filter(
-    (name) => hasFilters || [...selectors.values()].some((each) => each.admitsName(name)),
+    (name) => hasFilters || matching.admitting(name).length > 0,
   );
   const reaches = new Map<string, Reach>();
   /** For each metric, how many of its series do not pass through. */
@@ -148,13 +152,15 @@ export async function subjectsOfRules(request: RulesRequest): Promise<RuleSubjec
   const lacking = new Map<Reach | undefined, string | undefined>();
   for (const reach of reaches.values())
     lacking.set(reach, await lackingLabelOf(reach, { ...request, census }));
+  const sharers = Map.groupBy(
+    [...reaches.values()].flatMap(({ metrics }) => [...metrics]),
+    (name) => name,
+  );
   const subjects = result.rules.map((rule): Subject => {
     const { name, matches, makes } = rule;
     const reach = reaches.get(ruleKeyOf(rule));
     const metrics = reach?.metrics ?? new Set<string>();
-    const isShared = [...reaches.values()].some(
-      (other) => other !== reach && [...metrics].some((each) => other.metrics.has(each)),
-    );
+    const isShared = [...metrics].some((each) => (sharers.get(each)?.length ?? 0) > 1);
     const measured = sumOf(census, metrics);
     const predicted = makes + (reach?.kept ?? 0);
     // The servers do not show which of several rules has saved a series.
@@ -183,6 +189,11 @@ export async function subjectsOfRules(request: RulesRequest): Promise<RuleSubjec
     return {
       name,
       metrics,
+      // The filters of M3's rules may match any metric.
+      scope:
+        rule.kind !== "aggregation" && metrics.size === 0
+          ? [[]]
+          : (selectors.get(name)?.alternatives ?? []),
       selects,
       before: matches,
       after,
@@ -322,8 +333,9 @@ export async function subjectsOfMetrics(
   range: Allowance,
 ): Promise<readonly Subject[]> {
   const subjects: Subject[] = [];
+  const read = new Set(readers.flatMap(({ metrics }) => [...metrics]));
   for (const [name, counts] of census) {
-    const isRead = readers.some(({ metrics }) => metrics.has(name));
+    const isRead = read.has(name);
     const lost =
       isRead && counts.aggregated > 0
         ? await lostLabelsOf(name, counts.storedAs, servers, range)
@@ -343,6 +355,7 @@ export async function subjectsOfMetrics(
     subjects.push({
       name,
       metrics: new Set([name]),
+      scope: [],
       before: counts.raw,
       after: counts.aggregated,
       ...(isSame && rates && { samples: rates }),

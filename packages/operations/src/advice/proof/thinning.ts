@@ -67,6 +67,7 @@ export function subjectOfThinning(rule: ThinningDefinition, request: ThinningReq
       request,
     ),
     selects,
+    scope: [[]],
     whyBroken: ({ uses = [] }) => uses.filter(selects).map(whyBroken).find(Boolean),
     isAnalyzed: ({ uses }) => uses !== undefined,
   };

@@ -6,7 +6,8 @@
  * done.
  */
 import type { Outcome } from "./judge.ts";
-import { type Reader, readersThrough } from "./readers.ts";
+import type { Reader } from "./readers.ts";
+import type { Readership } from "./readership.ts";
 import type { Subject } from "./subject.ts";
 
 /** What one reader says of a rule. */
@@ -34,8 +35,9 @@ export interface VerifiedRule extends Pick<Subject, "name" | "before" | "after">
 
 /** All that a verdict is drawn from. */
 export interface Findings {
-  readonly subjects: readonly Subject[];
-  readonly readers: readonly Reader[];
+  readonly readership: Readership;
+  /** Whether there is a reader besides the rules that only the scraper evaluates. */
+  readonly hasReaders: boolean;
   /** The outcomes of the readers that read a metric of a subject. */
   readonly outcomes: ReadonlyMap<Reader, Outcome>;
   /** The readers whose values differ, and not only by a known setting of the servers. */
@@ -61,21 +63,22 @@ export function readsMetricOf({ metrics }: Reader, subject: Subject): boolean {
  * The rules that a difference counts against: those that the analysis blames, or else all that it
  * reads.
  */
-export function culpritsOf(reader: Reader, subjects: readonly Subject[]): readonly Subject[] {
+export function culpritsOf(reader: Reader, readership: Readership): readonly Subject[] {
+  const subjects = readership.subjectsOf(reader);
   const blamed = subjects.filter((each) => each.whyBroken(reader) !== undefined);
   return blamed.length > 0 ? blamed : subjects.filter((each) => reads(reader, each));
 }
 
 export function verdictOf(subject: Subject, findings: Findings): VerifiedRule {
   const { name, before, after, samples } = subject;
-  const direct = findings.readers.filter(
-    (reader) => reads(reader, subject) || subject.whyBroken(reader) !== undefined,
-  );
+  const direct = findings.readership
+    .readersOf(subject)
+    .filter((reader) => reads(reader, subject) || subject.whyBroken(reader) !== undefined);
   const evidence = new Map(direct.map((each) => [each, evidenceOf(each, subject, findings)]));
   // The worst recording rule decides for those who read several.
   for (const verdict of ["broken", "unknown", "agrees"] as const) {
     const records = direct.filter((each) => evidence.get(each)?.verdict === verdict);
-    for (const reader of readersThrough(records, findings.readers))
+    for (const reader of findings.readership.through(records))
       if (!evidence.has(reader)) evidence.set(reader, { verdict, by: "recording" });
   }
   const readers = [...evidence].flatMap(([{ places }, each]) =>
@@ -94,10 +97,10 @@ export function verdictOf(subject: Subject, findings: Findings): VerifiedRule {
 }
 
 function whyUnproved(subject: Subject, findings: Findings): string | undefined {
-  const { readers, lacksReaders, lacksReceiver } = findings;
+  const { hasReaders, lacksReaders, lacksReceiver } = findings;
   if (lacksReceiver)
     return "a receiver's rules were not read, so one may need it; the first warning says what to give";
-  if (readers.every(({ expression }) => expression.isScraperOnly))
+  if (!hasReaders)
     return "no reader was given, so nothing shows that nobody reads it; use --expressions or --grafana";
   if (lacksReaders)
     return "not all readers could be read, so one may need it; mend or leave out what the warnings name";
@@ -107,11 +110,11 @@ function whyUnproved(subject: Subject, findings: Findings): string | undefined {
 function evidenceOf(
   reader: Reader,
   subject: Subject,
-  { subjects, outcomes, unexplained }: Findings,
+  { readership, outcomes, unexplained }: Findings,
 ): Omit<Evidence, "reader"> {
   const outcome = outcomes.get(reader);
   const differs = outcome?.verdict === "differs";
-  const culprits = differs ? culpritsOf(reader, subjects) : [];
+  const culprits = differs ? culpritsOf(reader, readership) : [];
   if (culprits.includes(subject)) return { verdict: "broken", by: "comparison" };
   const broken = subject.whyBroken(reader);
   if (broken !== undefined) return { verdict: "broken", by: "analysis", reason: broken };
