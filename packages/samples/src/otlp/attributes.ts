@@ -90,8 +90,7 @@ export class AttributeReader {
   }
 
   /**
-   * Fast path for an attribute of under 128 bytes whose value is a string. Returns false for
-   * others.
+   * Fast path for an attribute of under 128 bytes with its key first. Returns false for others.
    *
    * ```text
    * 0a | 0a 03 job | 12 03 | 0a 01 a
@@ -108,13 +107,19 @@ export class AttributeReader {
     const valueAt = offset + 7 + keyLength;
     const length = end - valueAt;
     if ((head & 0xff80) !== 0x0a00 || end > wire.end || length < 0) return false;
-    if (view.getInt32(valueAt - 4, true) !== (0x0a0012 | ((length + 2) << 8) | (length << 24)))
-      return false;
-    // The attribute and its value are a message each.
+    const valueHead = view.getInt32(valueAt - 4, true);
+    if ((valueHead & 0xffff) !== (0x12 | ((length + 2) << 8))) return false;
     reader.spend();
-    reader.spend();
-    wire.offset = end;
-    const value = reader.checked(new Text(view, valueAt, length));
+    let value: Text;
+    if (valueHead >>> 16 === (0x0a | (length << 8))) {
+      // The value is a message too.
+      reader.spend();
+      wire.offset = end;
+      value = reader.checked(new Text(view, valueAt, length));
+    } else {
+      wire.offset = valueAt - 3;
+      value = this.#value();
+    }
     const place = list.length & 31;
     let key = this.#lastKeys[place];
     if (key === undefined || key.text.length !== keyLength || !key.text.isAt(view, offset + 3))

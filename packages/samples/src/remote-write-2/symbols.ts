@@ -39,6 +39,10 @@ export class SymbolLabels {
    * valid.
    */
   readonly #parts: TextSymbol[] = [];
+  /** The labels that `#message` still holds of the series before, and where each of them ends. */
+  readonly #written: TextSymbol[] = [];
+  readonly #ends: number[] = [];
+  #writtenCount = 0;
   #count = 0;
   #size = 0;
 
@@ -98,14 +102,18 @@ export class SymbolLabels {
 
   /**
    * Returns the sorted, encoded labels, valid until the next call; or a description of why they are
-   * invalid.
+   * invalid. A label that the series before had at the same offset is not written again.
    */
   encodeSeries(): Uint8Array | { readonly problem: string } {
     const message = this.#message;
     const parts = this.#parts;
-    message.length = 0;
+    const written = this.#written;
+    const { view } = message;
+    const writtenCount = this.#writtenCount;
+    message.length = this.#writtenCount = 0;
     this.name = undefined;
     let before: TextSymbol | undefined;
+    let isInPlace = true;
     for (let at = 0; at < this.#count; at += 2) {
       const name = parts[at];
       const value = parts[at + 1];
@@ -115,11 +123,24 @@ export class SymbolLabels {
         name.before = before;
       }
       before = name;
-      if (value.text.length === 0) continue;
-      if (this.name === undefined && name.text.compare(this.#nameLabel) === 0) this.name = value;
-      message.label(name.text, value.text);
+      const isEmpty = value.text.length === 0;
+      if (!isEmpty && this.name === undefined && name.text.compare(this.#nameLabel) === 0)
+        this.name = value;
+      const oldEnd = at < writtenCount ? (this.#ends[at >> 1] ?? -1) : -1;
+      if (isInPlace && oldEnd >= 0 && written[at] === name && written[at + 1] === value) {
+        message.length = oldEnd;
+        continue;
+      }
+      if (!isEmpty) message.label(name.text, value.text);
+      written[at] = name;
+      written[at + 1] = value;
+      this.#ends[at >> 1] = message.length;
+      // A buffer that has grown keeps nothing beyond its length.
+      isInPlace = message.length === oldEnd && message.view === view;
     }
-    return this.name === undefined ? this.#encodeUnsorted() : message.bytes();
+    if (this.name === undefined) return this.#encodeUnsorted();
+    this.#writtenCount = this.#count;
+    return message.bytes();
   }
 
   /**
@@ -128,7 +149,7 @@ export class SymbolLabels {
    */
   encodeExemplar(timestampMillis: number, value: number): Uint8Array | undefined {
     const message = this.#message;
-    message.length = 0;
+    message.length = this.#writtenCount = 0;
     for (let at = 0; at < this.#count; at += 2) {
       const name = this.#parts[at];
       const text = this.#parts[at + 1];
