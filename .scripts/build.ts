@@ -103,7 +103,7 @@ const forCommands: BuildOptions = {
     codeSplitting: {
       groups: [
         { name: "start", tags: ["$initial"] },
-        // The commands that scripts call in loops, with their imports.
+        // The shortest commands, with their imports.
         { name: "frequent", test: /ctl.src.(keys.(get|put|del)|lease.lease)\.ts$/ },
       ],
     },

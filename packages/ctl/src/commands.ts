@@ -5,11 +5,9 @@ import { authCommands } from "./auth/commands.ts";
 import { consoleCommand } from "./console/commands.ts";
 import { consulCommands } from "./consul/commands.ts";
 import { doctorCommand } from "./doctor/commands.ts";
+import { frequentCommands } from "./frequent-commands.ts";
 import { initCommand } from "./init/commands.ts";
 import { installCommand } from "./install/commands.ts";
-import { keyCommands } from "./keys/commands.ts";
-import { leaseCommands } from "./lease/commands.ts";
-import { lockCommands } from "./lock/commands.ts";
 import { maintenanceCommands } from "./maintenance/commands.ts";
 import { memberCommands } from "./member/commands.ts";
 import { statusCommands } from "./status/commands.ts";
@@ -48,8 +46,7 @@ function under(heading: string, commands: Group<Context>["commands"]): typeof co
 
 /** The command tree of `quoratectl`. */
 export const program: Group<Context> = {
-  name: "quoratectl",
-  summary: "the command line of Quorate; it works with any etcd v3 store",
+  ...frequentCommands,
   commands: [
     ...under("Setting up and checking", [
       initCommand,
@@ -61,7 +58,7 @@ export const program: Group<Context> = {
     ]),
     ...under("Services", [servicesCommands, runCommand, consulCommands]),
     ...under("Metrics", [rulesCommands, aggregatorCommands]),
-    ...under("Keys, leases and locks", [...keyCommands, leaseCommands, ...lockCommands]),
+    ...under("Keys, leases and locks", frequentCommands.commands),
     ...under("Maintaining the store", [
       ...memberCommands,
       snapshotCommands,

@@ -1,8 +1,16 @@
 /** The command `quoratectl`: connects the program to its process. */
 import { getEventListeners } from "node:events";
 import { hostname, userInfo } from "node:os";
-import { completeWord, completions, handleSignals, versionLine } from "@quorate/program";
-import { program } from "./commands.ts";
+import {
+  completeWord,
+  completions,
+  handleSignals,
+  type Node,
+  parseCommandLine,
+  versionLine,
+} from "@quorate/program";
+import { frequentCommands } from "./frequent-commands.ts";
+import type { Context } from "./program/context.ts";
 import { exitCodes } from "./program/failure.ts";
 import { globalFlags } from "./program/global-flags.ts";
 import { runProgram } from "./program/program.ts";
@@ -25,12 +33,18 @@ const stderr = guardStream(process.stderr);
 
 const prompts = () => import("./program/prompts.ts");
 
-const words = process.argv.slice(2);
-if (words[0] === completeWord) {
-  for (const word of completions(program, globalFlags, words.slice(1))) stdout.write(`${word}\n`);
-} else {
-  // The bundle is CommonJS, which has no top-level "await".
-  const end = runProgram(program, words, {
+// The bundle is CommonJS, which has no top-level "await".
+void main(process.argv.slice(2));
+
+async function main(words: readonly string[]): Promise<void> {
+  const { node } = parseCommandLine<Node<Context>>(frequentCommands, globalFlags, words);
+  const program =
+    node === frequentCommands ? (await import("./commands.ts")).program : frequentCommands;
+  if (words[0] === completeWord) {
+    for (const word of completions(program, globalFlags, words.slice(1))) stdout.write(`${word}\n`);
+    return;
+  }
+  process.exitCode = await runProgram(program, words, {
     stdout,
     stderr,
     // Node makes this stream at the first look.
@@ -44,9 +58,6 @@ if (words[0] === completeWord) {
     ask: async (question) => (await prompts()).ask(question),
     askSecret: async (question) => (await prompts()).askSecret(question, interruption.signal),
     version: () => versionLine,
-  });
-  void end.then((exitCode) => {
-    process.exitCode = exitCode;
   });
 }
 
