@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { countAgent } from "./agent-work.ts";
 import { countAggregator } from "./aggregator-work.ts";
+import { countCatalog } from "./catalog-work.ts";
 import { CountedPrograms, type Work } from "./counted-programs.ts";
 import { countKeys } from "./keys-work.ts";
 import { countCluster, countMember } from "./store-work.ts";
@@ -17,12 +18,17 @@ const command = "REWRITE=1 npm test -- work";
 const skip = !rewrites && !existsSync(path) && `no counts for Node ${major}; ${command} makes them`;
 
 test("no operation takes over 3 % more work than its count on file", { skip }, async () => {
-  const parts = [countMember, countCluster, countAgent, countKeys, countAggregator].map(
-    async (count) => {
-      await using programs = new CountedPrograms();
-      return Object.entries(await count(programs));
-    },
-  );
+  const parts = [
+    countMember,
+    countCluster,
+    countAgent,
+    countCatalog,
+    countKeys,
+    countAggregator,
+  ].map(async (count) => {
+    await using programs = new CountedPrograms();
+    return Object.entries(await count(programs));
+  });
   await Promise.allSettled(parts);
   const counted = (await Promise.all(parts)).flat();
   if (rewrites) {

@@ -1,0 +1,36 @@
+/** The work of reads that return little of a large catalog. */
+import assert from "node:assert/strict";
+import type { CountedPrograms, Work } from "./counted-programs.ts";
+import { send, startStore } from "./set-up.ts";
+
+const nodes = 10;
+const reads = 4;
+
+export async function countCatalog(programs: CountedPrograms): Promise<Record<string, Work>> {
+  const agent = programs.start("quorate-agent", [
+    `--endpoints=${(await startStore(programs)).join()}`,
+    ...["--node=host", "--advertise-address=127.0.0.1"],
+    ...["--http-address=127.0.0.1:0", "--dns-address=127.0.0.1:0"],
+  ]);
+  await programs.until(agent, /"serving".*\n/);
+  const url = `http://127.0.0.1:${agent.log.match(/"httpPort":(\d+)/)?.[1]}/v1`;
+  const registrations = Array.from({ length: nodes }, (_, node) => {
+    const Checks = Array.from({ length: 40 }, (_, at) => {
+      return { CheckID: `c${at}`, Name: "check", Status: node + at === 0 ? "critical" : "passing" };
+    });
+    const body = JSON.stringify({ Node: `n${node}`, Address: "127.0.0.2", Checks });
+    return send("PUT", `${url}/catalog/register`, body);
+  });
+  await programs.finish(Promise.all(registrations));
+  /** Each filter is another query, so no response comes from the agent's cache. */
+  const read = async (at: number): Promise<void> => {
+    const path = `health/state/critical?filter=${encodeURIComponent(`Node != "other-${at}"`)}`;
+    assert.equal(JSON.parse(await programs.finish(send("GET", `${url}/${path}`))).length, 1);
+  };
+  await read(0);
+  await programs.pass(1_000);
+  const failing = await programs.count(reads, async () => {
+    for (let at = 1; at <= reads; at++) await read(at);
+  });
+  return { "a list of one failing check among 400": failing };
+}
