@@ -3,10 +3,12 @@ import assert from "node:assert/strict";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { countAdvice } from "./advice-work.ts";
 import { countAgent } from "./agent-work.ts";
 import { countAggregator } from "./aggregator-work.ts";
 import { countCatalog } from "./catalog-work.ts";
 import { CountedPrograms, type Work } from "./counted-programs.ts";
+import { countInputs } from "./input-work.ts";
 import { countKeys } from "./keys-work.ts";
 import { countCluster, countMember } from "./store-work.ts";
 import { changeOf, riseOf, summaryOf } from "./verdict.ts";
@@ -25,6 +27,8 @@ test("no operation takes over 3 % more work than its count on file", { skip }, a
     countCatalog,
     countKeys,
     countAggregator,
+    countInputs,
+    countAdvice,
   ].map(async (count) => {
     await using programs = new CountedPrograms();
     return Object.entries(await count(programs));
