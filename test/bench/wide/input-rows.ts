@@ -7,7 +7,7 @@ import { zstdCompressSync } from "node:zlib";
 import { uncompressSync } from "snappy";
 import { freePorts } from "../../support/free-port.ts";
 import { podLabels, summed } from "../aggregator/contenders.ts";
-import { requestSeries, type SeriesLoad } from "../aggregator/series-load.ts";
+import { requestSeries, SeriesLoad } from "../aggregator/series-load.ts";
 import { version2 } from "./encodings.ts";
 import { deliver, loadOf, type Relay, requestSteps, startRelay } from "./relay.ts";
 import { type Heading, type Row, type Setting, stage, times } from "./stage.ts";
@@ -26,7 +26,11 @@ const statsdHost = "127.0.0.2";
 
 async function start(setting: Setting, stack: AsyncDisposableStack, hasTls = false) {
   const [statsdPort = 0, grpcPort = 0] = await freePorts(2);
-  const rule = { match: summed, interval: "1m", without: [...podLabels, "service.instance.id"] };
+  const rule = {
+    match: `{__name__=~"${summed}.*"}`,
+    interval: "1m",
+    without: [...podLabels, "service.instance.id"],
+  };
   const ours = {
     rules: { rules: [rule] },
     flags: [
@@ -73,7 +77,9 @@ function otlpByGrpc({ stack, grpcPort, load }: Inputs): Sender {
 function statsd({ stack, statsdPort, load }: Inputs): Sender {
   const socket = stack.adopt(connect(statsdPort, statsdHost), (own) => void own.destroy());
   socket.on("error", () => undefined);
-  const bodies = times(load.requests, (request) => load.statsd(request));
+  // StatsD must not feed the series that remote write has fed.
+  const own = new SeriesLoad(`${summed}_by_statsd`, load.requests * requestSeries);
+  const bodies = times(own.requests, (request) => own.statsd(request));
   return (request) => new Promise((resolve) => socket.write(bodies[request] ?? "", resolve));
 }
 
@@ -83,7 +89,10 @@ function row(heading: Omit<Heading, "unit">, ours: (to: Inputs) => Sender, their
     const sender = (setting.isOurs ? ours : theirs)(inputs);
     const { requests } = inputs.load;
     const before = await inputs.aggregated();
+    const sent = (): number => inputs.receivers[0]?.samples ?? 0;
+    const sentBefore = sent();
     return {
+      check: async (samples) => assert.ok(sent() - sentBefore < samples / 2, "no rule took them"),
       step: (at) => sender(at % requests, Math.floor(at / requests)).then(() => requestSeries),
       settle: (samples) => inputs.untilAggregated(before + samples),
       steps: requestSteps(setting),

@@ -34,7 +34,9 @@ async function startExporter(isOurs: boolean, endpoint: string, stack: AsyncDisp
   const address = `127.0.0.1:${port}`;
   const [command = "", ...words] = isOurs
     ? [...commandOf("quorate-exporter"), `--endpoints=${endpoint}`, `--listen-address=${address}`]
-    : bareNode(`http.createServer((_, response) => response.end()).listen(${port}, "127.0.0.1")`);
+    : bareNode(
+        `setInterval(() => {}, 1000); http.createServer((_, response) => response.end()).listen(${port}, "127.0.0.1")`,
+      );
   const { pid } = stack.use(new ChildProgram(command, words));
   await until(60_000, "the exporter", () =>
     send("GET", `http://${address}/metrics`).catch(() => {}),
@@ -68,7 +70,7 @@ function starting(start: (stack: AsyncDisposableStack) => Promise<readonly numbe
       await Promise.all([meter.follow(pids), pause(20).then(() => stack.disposeAsync())]);
       return 1;
     },
-    steps: { warm: 1, measured: 1 },
+    steps: { warm: 1 },
   };
 }
 
@@ -83,7 +85,7 @@ function idling(pids: readonly number[], { isQuick }: Setting): Work {
 }
 
 const nothing = async (_: Setting, stack: AsyncDisposableStack) => ({ meter: meterOf([]), stack });
-const exporter = { beside: "a bare Node that serves HTTP", size: 20 };
+const exporter = { beside: "a bare Node with a server and a timer", size: 20 };
 const startOurHost = (setting: Setting, stack: AsyncDisposableStack) =>
   startHost({ ...setting, isOurs: true }, stack);
 

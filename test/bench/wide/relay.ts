@@ -36,7 +36,7 @@ export interface Relay {
   readonly receivers: readonly Receiver[];
   /** Sends a request of remote write 1.0, unless the headers say otherwise. */
   write(body: Uint8Array, headers?: object): Promise<unknown>;
-  /** Waits until so many samples have reached a rule since its start. */
+  /** Waits until so many samples were taken since its start. */
   untilAggregated(samples: number): Promise<unknown>;
   aggregated(): Promise<number>;
 }
@@ -95,7 +95,7 @@ export async function startRelay(
       }),
     aggregated,
     untilAggregated: (samples) =>
-      until(30_000, `${samples} samples to reach a rule`, async () => {
+      until(30_000, `${samples} samples to be taken`, async () => {
         // Each question costs processor time, so there are few.
         return (await aggregated()) >= samples || (await pause(300, undefined));
       }),

@@ -19,8 +19,6 @@ interface RuleRow extends Omit<Heading, "unit"> {
   /** Makes the series of a request from those of the usual load. */
   readonly relabel?: (labels: Labels, index: number) => Labels;
   readonly kind?: "histogram";
-  /** @default that all samples have reached the rule, and that it has results */
-  readonly check?: (relay: Relay, samples: number) => Promise<unknown>;
   /** @default 4,000 series, scraped each second */
   readonly load?: { readonly size: number; readonly scrapeSeconds: number };
 }
@@ -85,7 +83,7 @@ const rows: readonly RuleRow[] = [
       const filter = `__name__:${summed}`;
       return {
         rollupRules: [{ name: "sum", filter, targets }],
-        mappingRules: [{ name: "drop", filter, drop: true }],
+        mappingRules: [{ name: "drop", filter, dropPolicy: "drop_must" }],
       };
     },
   },
@@ -93,10 +91,6 @@ const rows: readonly RuleRow[] = [
     ...{ name: "rule-thinning", ours: {} },
     theirs: { ...eachSeries, outputs: ["last"], keep_metric_names: true },
     file: (interval) => ({ thinning: [{ interval }] }),
-    check: async ({ receivers: [receiver] }, samples) => {
-      const share = (receiver?.samples ?? 0) / samples;
-      assert.ok(share > 0 && share < 0.8, `${share} of the samples were sent`);
-    },
   },
 ];
 
@@ -117,7 +111,7 @@ function start(row: RuleRow, setting: Setting, stack: AsyncDisposableStack): Pro
 }
 
 function scraping(row: RuleRow, relay: Relay, setting: Setting): Work {
-  const { relabel, kind, check = hasResults } = row;
+  const { relabel, kind } = row;
   const load = loadOf(setting);
   const encoders = times(load.requests, (request) =>
     relabel === undefined && kind === undefined
@@ -136,7 +130,7 @@ function scraping(row: RuleRow, relay: Relay, setting: Setting): Work {
       }
       return requestSeries * encoders.length;
     },
-    check: (samples) => check(relay, samples),
+    check: (samples) => hasResults(relay, samples),
     steps: setting.isQuick ? { warm: 2, measured: 4 } : { warm: 8, measured: 8 },
   };
 }
@@ -144,6 +138,9 @@ function scraping(row: RuleRow, relay: Relay, setting: Setting): Work {
 async function hasResults(relay: Relay, samples: number): Promise<void> {
   await relay.untilAggregated(samples);
   await until(10_000, "results", async () => relay.receivers[0]?.samples || undefined);
+  // Samples that no rule has taken would all have passed through.
+  const share = (relay.receivers[0]?.samples ?? 0) / samples;
+  assert.ok(share < 0.9, `${share} of the samples were sent`);
 }
 
 /** A stage for each rule. */

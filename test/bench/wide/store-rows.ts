@@ -66,7 +66,7 @@ function putAll({ client, value }: Store, keys: readonly Buffer[], id?: bigint):
 
 /** The steps of work whose preparation would fill the budget. Both sizes handle as many keys. */
 function stepsOf({ size, isQuick }: Setting) {
-  return isQuick ? { warm: 1, measured: 1 } : { warm: 20_000 / size, measured: 20_000 / size };
+  return isQuick ? { warm: 1, measured: 1 } : { warm: 40_000 / size, measured: 20_000 / size };
 }
 
 /** Work that puts a key, and waits until each of `count` watchers has called `onEvents`. */
