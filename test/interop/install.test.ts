@@ -10,9 +10,11 @@ const root = join(import.meta.dirname, "../..");
 
 // The linter checks the sources, but a bundle also imports what the packages in it import.
 test("the package depends on exactly what its bundle imports", () => {
-  const imported = globSync(join(root, "dist/*.js")).flatMap(importsOf).filter(isPackage);
+  const imported = globSync(join(root, "dist/*.{js,cjs}")).flatMap(importsOf).filter(isPackage);
   const packages = imported.map((each) => /^(@[^/]+\/)?[^/]+/.exec(each)?.[0]);
-  assert.deepEqual(new Set(packages), new Set(Object.keys(manifest.dependencies)));
+  // The package debug tries this one, and does without it.
+  const needed = packages.filter((name) => name !== "supports-color");
+  assert.deepEqual(new Set(needed), new Set(Object.keys(manifest.dependencies)));
 });
 
 test("the examples, the README and the manual import only what a user can install", () => {
