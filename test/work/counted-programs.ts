@@ -36,7 +36,7 @@ const stepMillis = 100;
 
 export class CountedPrograms implements AsyncDisposable {
   /** The programs' working directory, which is removed with them. */
-  readonly #directory = mkdtempSync(join(tmpdir(), "quorate-work-"));
+  readonly directory: string = mkdtempSync(join(tmpdir(), "quorate-work-"));
   readonly #commands: string;
   readonly #programs: Program[] = [];
   readonly #deferred: (() => void)[] = [];
@@ -61,7 +61,7 @@ export class CountedPrograms implements AsyncDisposable {
     const probe = `--import=${new URL("probe.mjs", import.meta.url).href}?${query}`;
     // V8 does not report every function that optimized code has inlined.
     const words = ["--no-opt", "--no-maglev", probe, resolve(this.#commands, command), ...flags];
-    const program = new Program(words, this.#directory);
+    const program = new Program(words, this.directory);
     this.#programs.push(program);
     return program;
   }
@@ -111,7 +111,7 @@ export class CountedPrograms implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all(this.#programs.map((program) => program.kill()));
-    rmSync(this.#directory, { recursive: true, force: true });
+    rmSync(this.directory, { recursive: true, force: true });
   }
 
   async #wait(what: string, isOver: () => boolean, millis: number): Promise<void> {

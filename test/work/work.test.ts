@@ -6,6 +6,7 @@ import { test } from "node:test";
 import { countAdvice } from "./advice-work.ts";
 import { countAgent } from "./agent-work.ts";
 import { countAggregator } from "./aggregator-work.ts";
+import { countAlone } from "./alone-work.ts";
 import { countCatalog } from "./catalog-work.ts";
 import { CountedPrograms, type Work } from "./counted-programs.ts";
 import { countInputs } from "./input-work.ts";
@@ -27,6 +28,7 @@ test("no operation takes over 3 % more work than its count on file", { skip }, a
     countCatalog,
     countKeys,
     countAggregator,
+    countAlone,
     countInputs,
     countAdvice,
   ].map(async (count) => {
