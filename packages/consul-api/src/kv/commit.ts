@@ -20,6 +20,7 @@ import {
 import { merge, type Span, spanBelow, spanOf } from "../acl/spans.ts";
 import type { Changes, KvOperation } from "./draft.ts";
 import { decodeEntry, encodeEntry, type KvRows } from "./kv-rows.ts";
+import { withRightsFor } from "./nested-rights.ts";
 import { maxStoreOperations, type Snapshot } from "./snapshot.ts";
 
 /** What a draft rests on. */
@@ -70,14 +71,10 @@ export async function putUnread(
     .txn()
     .if(compare.value(key, ">", headed.begin), compare.value(key, "<", headed.end))
     .else(unlessSame.nested());
-  // etcd 3.4 checks no permission of a nested step, but that of an outer step which never runs.
-  const outcome = await client
-    .txn()
-    .if(compare.version(key, "<", 0))
-    .then(op.delete(key))
-    .else(unlessHeaded.nested())
+  const outcome = await withRightsFor(client, [op.delete(key, { previous: true })])
+    .then(unlessHeaded.nested())
     .commit(call);
-  return !outcome.succeeded && !outcome.results[0].succeeded;
+  return outcome.succeeded && !outcome.results[0].succeeded;
 }
 
 /** @returns Undefined if a row has changed. @throws Errors of the store. */
@@ -104,7 +101,7 @@ export async function commit(
     ];
     // Hints that stay go with their session.
     const hints = conditions.length > maxStoreOperations / 2 ? added : [...added, ...removed];
-    steps = nest(client, [...stepsOf(changes, rows, found), ...hints], conditions.length);
+    steps = await nest(snapshot, [...stepsOf(changes, rows, found), ...hints], conditions.length);
   }
   try {
     const { succeeded, revision, results } = await client
@@ -174,19 +171,31 @@ function spanAround(keys: readonly string[]): Span {
   return spans.reduce(({ begin }, { end }) => ({ begin, end }));
 }
 
-/** A nested transaction may have as many steps as the outer one leaves over. */
-function nest(
-  client: Client,
+/**
+ * A nested transaction may have as many steps as the outer one leaves over. That leaves no room to
+ * check their permissions, so this is done first.
+ */
+async function nest(
+  { client, patience }: Snapshot,
   steps: Operation<unknown>[],
   conditionCount: number,
-): Operation<unknown>[] {
+): Promise<Operation<unknown>[]> {
   if (steps.length <= maxStoreOperations) return steps;
+  await Promise.all(
+    cut(steps, maxStoreOperations).map((part) => withRightsFor(client, part).commit(patience.call)),
+  );
   const size = Math.max(maxStoreOperations - Math.max(conditionCount, branches), 1);
-  return Array.from({ length: Math.ceil(steps.length / size) }, (_, at) =>
+  return cut(steps, size).map((part) =>
     client
       .txn()
-      .then(...steps.slice(at * size, (at + 1) * size))
+      .then(...part)
       .nested(),
+  );
+}
+
+function cut<Item>(items: readonly Item[], size: number): Item[][] {
+  return Array.from({ length: Math.ceil(items.length / size) }, (_, at) =>
+    items.slice(at * size, (at + 1) * size),
   );
 }
 

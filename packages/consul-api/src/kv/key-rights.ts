@@ -2,9 +2,10 @@
  * Whose rights in the store are used for keys. An agent that may write all keys acts as itself, so
  * that its callers need no permission for lock delays and sessions. Any other acts as the caller.
  */
-import { type Client, compare, EtcdError, op } from "@quorate/client";
+import { type Client, EtcdError, op } from "@quorate/client";
 import type { Caller } from "../acl/caller.ts";
 import type { KvRows } from "./kv-rows.ts";
+import { withRightsFor } from "./nested-rights.ts";
 
 /** The way to the keys for one request. */
 export interface KeyAccess {
@@ -59,18 +60,12 @@ export class KeyRights {
     this.#own = hasKeys ? { client, hasHints, mayFree: () => true } : undefined;
   }
 
-  /** The store checks the permissions for a transaction whole, also for steps that never run. */
   async #mayWrite(kinds: readonly ("kv" | "delays" | "held")[]): Promise<boolean> {
     const steps = kinds.map((kind) =>
       op.delete({ prefix: this.#rows.keyOf(kind, "") }, { previous: true }),
     );
-    const never = compare.version(this.#rows.keyOf("kv", ""), "<", 0);
     try {
-      await this.#client
-        .txn()
-        .if(never)
-        .then(...steps)
-        .commit();
+      await withRightsFor(this.#client, steps).commit();
       return true;
     } catch (error) {
       if (isDenial(error)) return false;

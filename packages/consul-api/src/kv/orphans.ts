@@ -2,9 +2,17 @@
  * Keys whose holder's session has ended. The store does not change them by itself, so readers show
  * them as free, and nobody locks one before it has been freed, which begins its lock delay.
  */
-import { type CallOptions, type Client, compare, type KeyValue, op } from "@quorate/client";
+import {
+  type Bytes,
+  type CallOptions,
+  type Client,
+  compare,
+  type KeyValue,
+  op,
+} from "@quorate/client";
 import { sleep } from "@quorate/platform";
 import { decodeEntry, encodeEntry, type KvRows, withoutHolder } from "./kv-rows.ts";
+import { withRightsFor } from "./nested-rights.ts";
 
 /** Shorter lock delays end by the agents' clocks, as a lease cannot be that short. */
 const minLeaseMillis = 2_000;
@@ -47,17 +55,21 @@ async function freeTogether(
 ): Promise<void> {
   const leases = new Map<number, bigint>();
   const steps = [];
+  const written: Bytes[] = [];
   for (const row of orphans) {
     const entry = decodeEntry(row);
     const freed = withoutHolder(entry);
     const writes = [freed === undefined ? op.delete(row.key) : op.put(row.key, encodeEntry(freed))];
+    written.push(row.key);
     const millis = Math.min(entry.holder?.lockDelayMillis ?? 0, maxDelayMillis);
     if (millis > 0) {
       const seconds = Math.ceil(millis / 1_000);
       const lease = leases.get(seconds) ?? (await client.lease.grant(seconds, call)).id;
       leases.set(seconds, lease);
       const until = millis < minLeaseMillis ? client.runtime.clock.wallMillis() + millis : "";
-      writes.push(op.put(rows.keyOf("delays", rows.nameOf(row)), String(until), { lease }));
+      const delay = rows.keyOf("delays", rows.nameOf(row));
+      writes.push(op.put(delay, String(until), { lease }));
+      written.push(delay);
     }
     const isUnchanged = compare.modRevision(row.key, "==", row.modRevision);
     steps.push(
@@ -68,11 +80,11 @@ async function freeTogether(
         .nested(),
     );
   }
-  const { results } = await client
-    .txn()
+  const deletions = written.map((key) => op.delete(key));
+  const outcome = await withRightsFor(client, deletions)
     .then(...steps)
     .commit(call);
-  const isFreed = results.some(({ succeeded }) => succeeded);
+  const isFreed = outcome.succeeded && outcome.results.some(({ succeeded }) => succeeded);
   for (const [seconds, lease] of leases)
     if (isFreed) void endDelay(client, lease, seconds);
     else await client.lease.revoke(lease, call);
