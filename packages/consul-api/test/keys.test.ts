@@ -349,6 +349,31 @@ test("over the quota, the lock of an ended session is shown as free and can be d
   }
 });
 
+test("over the quota, a put fails with a status that clients retry, and changes nothing", async () => {
+  await put("kv/quota", "old");
+  const before = await get("kv/quota");
+  const { header } = await root.maintenance.status({});
+  const alarm = { memberId: header?.memberId ?? 0n, alarm: 1 };
+  await root.maintenance.alarm({ ...alarm, action: 1 });
+  try {
+    for (const [key, value] of [
+      ["quota", "new"],
+      ["quota", "old"],
+      ["quota-new", ""],
+    ]) {
+      const { status, text } = await put(`kv/${key}`, value);
+      assert.equal(status, 500);
+      assert.match(text, /^The store is over its quota/);
+    }
+
+    assert.deepEqual(await get("kv/quota"), before);
+    assert.equal((await get("kv/quota-new")).status, 404);
+  } finally {
+    await root.maintenance.alarm({ ...alarm, action: 2 });
+  }
+  assert.equal((await put("kv/quota", "new")).text, "true");
+});
+
 test("a list of large values is served whole, however long it takes while it advances", async () => {
   await Promise.all(many(40, (at) => root.put(`large/${at}`, "x".repeat(100_000))));
   const scheduler = new SimScheduler();

@@ -102,6 +102,7 @@ export const consulSchedules: readonly Schedule[] = [
         [500, "GET", "kv/pg/?recurse&consistent"],
         [500, "GET", `kv/pg/leader?index=${index}`],
         [500, "PUT", `kv/pg/leader?acquire=${session}`],
+        [500, "PUT", "kv/pg/config", { ttl: 30 }],
         [500, "DELETE", "kv/pg/leader"],
         [500, "PUT", "session/create"],
         [500, "PUT", `session/renew/${session}`],
@@ -118,6 +119,32 @@ export const consulSchedules: readonly Schedule[] = [
           stage.expect(isRefusal(reply, status), `K6: ${path} gets ${reply.status} ${reply.text}`);
         }),
       );
+    },
+  },
+  {
+    name: "a leader that is cut off confirms no put, not even that of the value which it has",
+    rows: ["K5"],
+    plan,
+    script: async (stage) => {
+      const { leader, away } = await stage.cast();
+      const near = await startConsulAgent(stage, { name: "near" }, [leader]);
+      const far = await startConsulAgent(stage, { name: "far" }, [away]);
+      const first = await near.call("PUT", "kv/same", "old");
+      stage.expect(first.text === "true", `K5: a put gets ${first.status} ${first.text}`);
+      stage.isolate(leader);
+
+      const puts = ["same", "fresh"].map((key) => near.call("PUT", `kv/${key}`, "old"));
+
+      for (const reply of await Promise.all(puts)) {
+        const isHonest = isRefusal(reply, 500) && reply.text.includes("may still take effect");
+        stage.expect(isHonest, `K5: a put without a quorum gets ${reply.status} ${reply.text}`);
+      }
+      await stage.newLeader(stage.followersOf(leader));
+      const { text } = await far.call("PUT", "kv/same", "new");
+      stage.healLinks();
+      await stage.settled();
+      const stored = pairOf(await near.call("GET", "kv/same"))?.value;
+      stage.expect(text === "true" && stored === "new", `K5: after ${text}, it holds ${stored}`);
     },
   },
   {
