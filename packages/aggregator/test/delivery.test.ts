@@ -95,6 +95,25 @@ test("a failing tenant holds back no other, and after a change of leader each ge
   assert.deepEqual([queue.samples, [...state.sent.keys()].sort()], [0, ["0/r", "10000/r"]]);
 });
 
+test("lanes do not poll an empty queue, and still send each new sample within a second", async (t) => {
+  const world = new Replicas();
+  await world.setRules("rules: [{ match: x_total, without: [pod], interval: 10s }]");
+  let sent = 0;
+  const send: ResultReceiver["send"] = async ({ samples }) => void (sent += samples);
+  const a = await world.start("a", { send });
+  const { mock } = t.mock.method(FlushQueue.prototype, "previousEndMillis");
+  await world.wait(30);
+  for (const count of [1, 2]) {
+    mock.resetCalls();
+    await world.wait(10);
+    assert.equal(mock.callCount(), 0);
+    await world.settle(a.write([["up", Math.floor(a.clock.wallMillis() / 1_000), 1]]));
+    await world.wait(1);
+    assert.equal(sent, count);
+    await world.wait(1);
+  }
+});
+
 test("a failing tenant is in the way only if the queue is nearly full and another one is served", async (t) => {
   const { a, faults, waiting, feed } = await createPair();
   const isInTheWay = () => waiting.get("bad")?.isInTheWay?.();

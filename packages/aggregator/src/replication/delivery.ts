@@ -14,7 +14,7 @@
  */
 import { type Client, EtcdError } from "@quorate/client";
 import { shardSetPrefix } from "@quorate/placement";
-import { FileSystemError, inSpan, nextTurn, redactUrl, sleep } from "@quorate/platform";
+import { FileSystemError, inSpan, nextTurn, redactUrl, sleep, within } from "@quorate/platform";
 import { totalKeyOf } from "../aggregate/companions.ts";
 import {
   type Flush,
@@ -101,8 +101,8 @@ interface ActiveLane {
 }
 
 /**
- * How often lanes poll for work. A pass-through sample waits for two polls, within the stated delay
- * of a second.
+ * How often lanes poll for work while anything is queued. A pass-through sample waits for two
+ * polls, within the stated delay of a second.
  */
 const dispatchMillis = 100;
 
@@ -150,7 +150,7 @@ export class Delivery {
   async run(): Promise<void> {
     const dispatching = this.#repeat(
       async () => this.#dispatch(),
-      (timers, signal) => sleep(timers, dispatchMillis, signal),
+      () => this.#nextDispatch(),
     );
     await Promise.all([dispatching, this.#publish(), this.#watchFormerOwners()]);
     await Promise.all(this.#running.values());
@@ -163,6 +163,26 @@ export class Delivery {
     this.#isPaused = true;
     const idle = Promise.allSettled(this.#underWay);
     return { idle, [Symbol.dispose]: () => (this.#isPaused = false) };
+  }
+
+  /**
+   * Waits for the next poll. While the queue is empty, polls are left out until a flush arrives or
+   * an unused lane is due to be forgotten.
+   *
+   * @returns False if the term has ended.
+   */
+  async #nextDispatch(): Promise<boolean> {
+    const { client, log, term, senders } = this.#dependencies;
+    const { timers } = client.runtime;
+    const filled = log.queue.whenFilled();
+    if (filled === undefined) return await sleep(timers, dispatchMillis, term.signal);
+    const beganMillis = senders.clock.monotonicMillis();
+    const usedMillis = this.#lanes
+      .values()
+      .reduce((oldest, lane) => Math.min(oldest, lane.usedMillis), beganMillis);
+    await within(timers, usedMillis + patienceMillis - beganMillis, filled, term.signal);
+    const waitedMillis = senders.clock.monotonicMillis() - beganMillis;
+    return await sleep(timers, dispatchMillis - (waitedMillis % dispatchMillis), term.signal);
   }
 
   /** Starts the lanes that have work, and records how far all lanes of each receiver have got. */

@@ -77,6 +77,7 @@ export class FlushQueue {
   #unsavedBytes = 0;
   #savedBytes = 0;
   #samples = 0;
+  #added: PromiseWithResolvers<void> | undefined;
   /** Whether the last write has failed, and whether one is waiting for its turn. */
   #hasFailed = false;
   #isSaveDue = false;
@@ -113,6 +114,12 @@ export class FlushQueue {
   /** The number of samples in the queued flushes. */
   get samples(): number {
     return this.#samples;
+  }
+
+  /** Resolves when the empty queue gets a flush; undefined if it has one already. @internal */
+  whenFilled(): Promise<void> | undefined {
+    if (this.#first() !== undefined) return undefined;
+    return (this.#added ??= Promise.withResolvers()).promise;
   }
 
   /** The end of the oldest queued window of length `windowMillis`; undefined if there is none. */
@@ -371,6 +378,8 @@ export class FlushQueue {
     this.#unsaved.add(item);
     this.#unsavedBytes += sizeBytes;
     this.#memoryBytes += sizeBytes;
+    this.#added?.resolve();
+    this.#added = undefined;
     return item;
   }
 
