@@ -466,7 +466,7 @@ export class Leader implements Term {
       } catch (error) {
         if (!(error instanceof EtcdError) && !this.signal.aborted) throw error;
       }
-      await within(timers, tickMillis, this.#changed.promise, this.signal);
+      await Promise.race([this.#changed.promise, nextTick(timers, this.signal)]);
     }
   }
 }
