@@ -50,6 +50,7 @@ async function createService(
     ...(store !== undefined && { defaultDeadlineMillis: ownStoreDeadlineMillis }),
     ...(!(tracer instanceof ProxyTracer) && { tracer }),
   });
+  client.hasOwnStore = store !== undefined;
   const files = new NodeFileSystem();
   const isRouter = role === "router";
   const Process = isRouter ? RouterProcess : AggregatorProcess;

@@ -117,6 +117,8 @@ export class Client implements AsyncDisposable {
   readonly #isRoot: boolean;
   /** Leases and their renewal. */
   readonly lease: LeaseClient;
+  /** Whether the store is one member in this process, which cannot be cut off. @internal */
+  hasOwnStore = false;
 
   /**
    * @param core - Shared parts when this is a namespace of another client.

@@ -174,6 +174,22 @@ test("A distant store is read, written and watched, and the client settles on on
   }
 });
 
+test("A mirror of a store in the same process asks nothing, until its watch breaks", async () => {
+  const { client, counts, pass, interrupt } = start({});
+  client.hasOwnStore = true;
+  using mirror = new Mirror(client, { prefix: "" }, { parse: () => 0 });
+  mirror.start();
+  await pass(1_000);
+  counts.requests = 0;
+  await pass(20_000);
+  assert.equal(counts.requests, 0);
+  assert.ok(mirror.ageMillis <= 2_000, `${mirror.ageMillis} ms old`);
+  interrupt("refusing");
+  await pass(20_000);
+  assert.ok(mirror.ageMillis >= 20_000, `${mirror.ageMillis} ms old`);
+  client.close();
+});
+
 test("A late response counts, even if all later attempts fail", async () => {
   const { client, network, pass, settle } = start({ responseMillis: 9_000 });
   const read = client.range("a");

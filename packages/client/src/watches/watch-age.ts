@@ -158,6 +158,11 @@ export class WatchAge {
     const watcher = this.#watcher;
     const reached = this.#revision;
     const hasProgress = this.#open === undefined;
+    // An unbroken watch of a store in this process is silent only because nothing has changed.
+    if (this.#client.hasOwnStore && hasProgress && !this.isInDoubt && watcher?.hasEnded === false) {
+      this.#asOfMillis = askedMillis;
+      return;
+    }
     const counting = { ...options, countOnly: true };
     const { revision, count } = await this.#client.range(this.#range, counting);
     if (watcher === undefined || watcher !== this.#watcher) return;

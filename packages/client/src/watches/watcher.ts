@@ -148,6 +148,11 @@ export class Watcher implements WatchSubscriber, AsyncIterable<WatchEvent>, Asyn
     return this.#isCreated;
   }
 
+  /** @internal */
+  get hasEnded(): boolean {
+    return this.#end !== undefined;
+  }
+
   /** How often the watch has lost its stream, or has been parked. @internal */
   get breaks(): number {
     return this.#breaks;
