@@ -22,6 +22,8 @@ export interface MemberTiming {
   readonly learnersMax?: number;
   /** @default defaultMemberLimits */
   readonly limits?: MemberLimits;
+  /** How often a leader looks for leases that are due. @default 100 */
+  readonly leaseScanMillis?: number | undefined;
   /** How often a leader records the time that leases with a longer TTL have left. @default never */
   readonly leaseCheckpointMillis?: number | undefined;
   /** @default only when another member asks for it */

@@ -104,13 +104,18 @@ test("LeaseSchedule checks a bounded number of renewed leases in one turn", () =
   assert.deepEqual(rest.flat(), [1_001n]);
 });
 
-function createLessor() {
+function createLessor(leaseScanMillis?: number) {
   const scheduler = new SimScheduler();
   const leases = new Map<bigint, LeaseRecord>();
   const expiries: { readonly ids: readonly bigint[]; readonly term: number }[] = [];
   /** Time that has passed without a timer. */
   const pause = { millis: 0 };
-  const timing = { electionTicks: 10, tickMillis: 100, requestTimeoutMillis: 7_000 };
+  const timing = {
+    electionTicks: 10,
+    tickMillis: 100,
+    requestTimeoutMillis: 7_000,
+    leaseScanMillis,
+  };
   const clock = { monotonicMillis: () => scheduler.nowMillis + pause.millis, wallMillis: () => 0 };
   const saturation = new Saturation(
     { clock, timing, remoteLeader: () => undefined, logger: { warn() {}, info() {} } } as never,
@@ -155,6 +160,20 @@ function createLessor() {
   };
   return { scheduler, leases, lessor, expiries, grant, ask, pause, saturation, run };
 }
+
+test("a lease expires at the first scan after its deadline", () => {
+  for (const [leaseScanMillis, endMillis] of [
+    [undefined, 2_200],
+    [500, 2_500],
+  ] as const) {
+    const { scheduler, lessor, expiries, grant, run } = createLessor(leaseScanMillis);
+    lessor.promote(1);
+    run(200);
+    grant(1n, 2);
+    while (expiries.length === 0) run(100);
+    assert.equal(scheduler.nowMillis, endMillis);
+  }
+});
 
 test("leases wait for a saturated leader, as long as a renewal could be on its way", () => {
   for (const [name, standstillMillis, slowMillis, delayMillis, endSeconds] of [

@@ -386,8 +386,9 @@ function contextOf(member: Member, options: ServerOptions, runtime: NodeRuntime)
   };
 }
 
-function timingOf({ cluster, member }: ServerOptions): MemberTiming {
+function timingOf({ cluster, member, leaseScanMillis }: ServerOptions): MemberTiming {
   return {
+    leaseScanMillis,
     tickMillis: cluster.heartbeatMillis,
     electionTicks: Math.floor(cluster.electionTimeoutMillis / cluster.heartbeatMillis),
     isPreVote: cluster.isPreVote,

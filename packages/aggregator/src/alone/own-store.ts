@@ -39,8 +39,14 @@ export async function startOwnStore(
     process.exit(1);
   };
   const cluster = { ...loaded.options.cluster, heartbeatMillis };
-  // The aggregator measures the process itself.
-  const options = { ...loaded.options, member, cluster, hasProcessMetrics: false };
+  const options = {
+    ...loaded.options,
+    member,
+    cluster,
+    leaseScanMillis: heartbeatMillis,
+    // The aggregator measures the process itself.
+    hasProcessMetrics: false,
+  };
   const server = await startServer(options, quieter(logger), {
     onFatal,
     onRemoved: () => onFatal("its only member was removed"),

@@ -29,7 +29,10 @@ import type { Saturation } from "./saturation.ts";
 export interface LessorDependencies {
   readonly clock: Clock;
   readonly timers: Timers;
-  readonly timing: Pick<MemberTiming, "electionTicks" | "tickMillis" | "requestTimeoutMillis">;
+  readonly timing: Pick<
+    MemberTiming,
+    "electionTicks" | "tickMillis" | "requestTimeoutMillis" | "leaseScanMillis"
+  >;
   readonly meter: Pick<MemberMeter, "leasesExpired" | "leasesRenewed">;
   readonly memberId: MemberId;
   readonly saturation: Pick<Saturation, "look" | "graceEndMillis">;
@@ -43,8 +46,8 @@ export interface LessorDependencies {
   };
 }
 
-/** How often due leases are looked for. */
-const scanMillis = 100;
+/** How often due leases are looked for, unless the timing says otherwise. */
+const defaultScanMillis = 100;
 /** Most leases that one log entry expires, so that a mass expiry does not stall other requests. */
 const expiriesPerScan = 1_000;
 /** Pause between such entries while more leases are due: 10^5 expire in about 2 s. */
@@ -318,7 +321,8 @@ export class Lessor implements MemberPart {
     const term = this.#term;
     if (term === undefined) return;
     const now = this.#now();
-    const { saturation } = this.#dependencies;
+    const { saturation, timing } = this.#dependencies;
+    const scanMillis = timing.leaseScanMillis ?? defaultScanMillis;
     saturation.look(now);
     this.#schedule.sweep(looksPerScan);
     const due = this.#schedule.takeDue(now, expiriesPerScan, looksPerScan, (lease) =>

@@ -118,6 +118,8 @@ export interface ServerOptions {
   readonly member: MemberOptions;
   /** False for a member inside another program, which measures the process itself. @default true */
   readonly hasProcessMetrics?: boolean;
+  /** How often due leases are looked for. A member inside another program may do so less often. */
+  readonly leaseScanMillis?: number;
 }
 
 /**
