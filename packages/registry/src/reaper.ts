@@ -3,6 +3,7 @@ import type { Catalog } from "./catalog.ts";
 import type { CatalogWriter } from "./catalog-writer.ts";
 import type { CheckReports } from "./check-reports.ts";
 import type { Deputy } from "./deputy.ts";
+import { removeLeftOver } from "./steering.ts";
 import { withLeasesRevoked } from "./unused-leases.ts";
 import { agentCheckId, type Check, type Instance, type Node } from "./views.ts";
 
@@ -16,7 +17,8 @@ const noPlan = { conditions: [], operations: [] };
 /**
  * Removes instances whose checks have been critical for longer than they allow, and nodes that have
  * been dead for long. An agent removes critical instances only on its own node: to other agents, a
- * healthy service whose agent is down looks like a dead one. The first deputy removes dead nodes.
+ * healthy service whose agent is down looks like a dead one. The first deputy removes dead nodes,
+ * and after the same time the witness of a service that has crashed and not come back.
  *
  * Times count on this process's own clock, from when it saw the failure.
  */
@@ -35,6 +37,8 @@ export class Reaper {
   >();
   /** When each dead node is due for removal, by its name. */
   readonly #dead = new Map<string, number>();
+  /** When each service that may have been abandoned loses its witness, by its name. */
+  readonly #abandoned = new Map<string, number>();
   /** The leases of `reaped` rows, by TTL. New rows share a lease for a tenth of its TTL. */
   readonly #noteLeases = new Map<number, { readonly id: bigint; readonly untilMillis: number }>();
 
@@ -73,12 +77,21 @@ export class Reaper {
             this.#dead.set(each.node, this.#now() + this.#removeDeadAfterMillis);
         }
       },
-      onInstance: (previous, next) => this.#handleInstance(previous, next),
+      onInstance: (previous, next) => {
+        this.#handleInstance(previous, next);
+        if (next === undefined) this.#watchService(previous);
+      },
+      onRegistryInstance: (previous, next) => this.#watchService(next ?? previous),
       onNode: (node) => this.#handleNode(node),
     });
     deputy.onChange(() => {
-      if (!deputy.isReady) this.#dead.clear();
-      for (const node of deputy.isReady ? catalog.loaded.nodes() : []) this.#handleNode(node);
+      if (!deputy.isReady) {
+        this.#dead.clear();
+        return this.#abandoned.clear();
+      }
+      for (const node of catalog.loaded.nodes()) this.#handleNode(node);
+      for (const { instances } of catalog.loaded.services())
+        this.#watchService(instances.find(isWitness));
     });
   }
 
@@ -127,6 +140,14 @@ export class Reaper {
       if (this.#catalog.node(node) === undefined && this.#dead.delete(node))
         client.runtime.logger?.info("removed a node that stayed dead", { node });
     }
+    for (const [service, dueMillis] of this.#abandoned) {
+      if (dueMillis > this.#now() || !this.#deputy.isOwner) continue;
+      for (const witness of this.#catalog.service(service).instances.filter(isWitness)) {
+        await removeLeftOver(this.#catalog, witness);
+        client.runtime.logger?.info("removed a service that stayed crashed", { service });
+      }
+      if (this.#abandoned.get(service) === dueMillis) this.#abandoned.delete(service);
+    }
   }
 
   /** Removes an instance unless it has changed, or its node has come back to life. */
@@ -154,6 +175,12 @@ export class Reaper {
     return id;
   }
 
+  /** Starts the time of an instance's service anew. Its witness is listed only after a crash. */
+  #watchService(instance: Instance | undefined): void {
+    if (instance === undefined || !this.#deputy.isReady) return;
+    this.#abandoned.set(instance.definition.service, this.#now() + this.#removeDeadAfterMillis);
+  }
+
   #handleNode({ name, isAlive }: Node): void {
     if (isAlive || name === this.#name || !this.#deputy.isReady) this.#dead.delete(name);
     else if (!this.#dead.has(name)) this.#dead.set(name, this.#now() + this.#removeDeadAfterMillis);
@@ -174,6 +201,10 @@ export class Reaper {
   #now(): number {
     return this.#catalog.client.runtime.clock.monotonicMillis();
   }
+}
+
+function isWitness({ origin }: Instance): boolean {
+  return origin?.kind === "witness";
 }
 
 function fatalChecks({ checks }: Instance): readonly Check[] {
