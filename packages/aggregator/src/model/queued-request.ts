@@ -41,7 +41,7 @@ export interface Envelope {
   readonly mayBeCopy?: boolean;
   /**
    * Until when this pass-through request is held for older samples of its series: the cut-over at
-   * which they moved here, or the end of their sender's retries, whichever is later. See
+   * which they moved here, or the gate of a hold for their sender's retries, whichever is later. See
    * `gated-queue.ts`.
    */
   readonly heldUntilMillis?: number | undefined;

@@ -22,7 +22,7 @@ export class GatedQueue {
   readonly #gateMillis: () => number;
 
   /**
-   * @param gateMillis - Gives the oldest cut-over whose former owner has not finished, the end of
+   * @param gateMillis - Gives the oldest cut-over whose former owner has not finished, the gate of
    *   the first hold, or Infinity.
    */
   constructor(lane: Lane, gateMillis: () => number) {

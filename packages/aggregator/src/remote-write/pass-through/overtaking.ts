@@ -15,7 +15,7 @@
  */
 import type { SeriesBatch } from "@quorate/samples";
 import { type Backoff, longestPauseMillis, pauseOf } from "../../model/backoff.ts";
-import { acceptedMillis, patienceMillis } from "../../model/times.ts";
+import { acceptedMillis, formerOwnerMillis, patienceMillis } from "../../model/times.ts";
 import type { Position } from "./series-order.ts";
 
 /** What is known of a sender's retries when its request arrives. */
@@ -29,6 +29,15 @@ export interface Retries {
 
 /** A hold may be this much shorter, to end with the one before. */
 const sharedMillis = 4_000;
+
+/**
+ * The gate of a hold that ends at a time. It lies before every cut-over whose gate can still be
+ * closed. Such a gate must not withhold samples from before its cut-over, since other shard sets
+ * are told that those have been sent.
+ */
+export function gateOfHold(endMillis: number): number {
+  return endMillis - longestPauseMillis - formerOwnerMillis;
+}
 
 /** Decides on the holds of one leader. The next leader sends what was held at once. */
 export class Overtaking {

@@ -12,7 +12,7 @@ import { compressedBody, encodeQueued, type Envelope } from "../../model/queued-
 import { formerOwnerMillis } from "../../model/times.ts";
 import { type Extras, findExtras } from "../../model/write-request.ts";
 import type { LastSamples } from "./last-samples.ts";
-import { newestOf, Overtaking, type Retries } from "./overtaking.ts";
+import { gateOfHold, newestOf, Overtaking, type Retries } from "./overtaking.ts";
 import { scraperOfBatch } from "./scraper.ts";
 import { hashAt, rememberHashes } from "./series-hashes.ts";
 import { type SeriesOrder, verdicts } from "./series-order.ts";
@@ -61,9 +61,9 @@ export class PassThroughWriter {
     order.endRound();
   }
 
-  /** The end of the first hold for overtaken requests that is not over, or Infinity. */
+  /** The gate of the first hold for overtaken requests that is not over, or Infinity. */
   gateMillis(nowMillis: number): number {
-    return this.#overtaking.ends(nowMillis)[0] ?? Infinity;
+    return gateOfHold(this.#overtaking.ends(nowMillis)[0] ?? Infinity);
   }
 
   /**
@@ -131,7 +131,9 @@ export class PassThroughWriter {
       arrival.lastSamples?.note(part, judged);
       const retriedMillis = this.#overtaking.heldUntilMillis(part, found, arrival);
       const heldUntilMillis =
-        retriedMillis === undefined ? cutoverMillis : Math.max(retriedMillis, cutoverMillis ?? 0);
+        retriedMillis === undefined
+          ? cutoverMillis
+          : Math.max(gateOfHold(retriedMillis), cutoverMillis ?? 0);
       add(
         all === undefined ? part : selectToSend(part, all, this.#scratch),
         { isLate, heldUntilMillis },
