@@ -12,6 +12,7 @@ import { type Flush, passThroughWindow } from "../../src/model/flush.ts";
 import { FlushQueue } from "../../src/storage/flush-queue.ts";
 import { PassThroughWriter } from "../../src/remote-write/pass-through/pass-through-writer.ts";
 import { SeriesOrder } from "../../src/remote-write/pass-through/series-order.ts";
+import { gateOfHold } from "../../src/remote-write/pass-through/overtaking.ts";
 import { PassThroughFeed } from "../../src/remote-write/pass-through/pass-through-feed.ts";
 import { decodeQueued, encodeQueued, plainBody } from "../../src/model/queued-request.ts";
 import { flushOf, key, rowsOf } from "./harness.ts";
@@ -436,7 +437,7 @@ test("after an entrance has fallen silent, a hole waits, for 70 s at most", asyn
     let heldUntilMillis;
     for (const name of holed)
       ({ heldUntilMillis } = await send({ [name]: seconds, [`${name}2`]: seconds }));
-    assert.equal(heldUntilMillis && heldUntilMillis - (1.8e12 + 50_000), endMillis);
+    assert.equal(heldUntilMillis, endMillis && gateOfHold(1.8e12 + 50_000 + endMillis));
   }
 });
 
