@@ -14,6 +14,8 @@ const nameOffset = 14;
 export interface ReceiverKind {
   /** The certificate and its key. @default it has no TLS */
   readonly tls?: { readonly cert: string; readonly key: string };
+  /** Whether it confirms samples of remote write 2.0, which an aggregator then prefers. */
+  readonly takesVersion2?: boolean;
   /** Further headers of its responses. */
   readonly headers?: Readonly<Record<string, string>>;
 }
@@ -28,13 +30,13 @@ export class Receiver {
   readonly sums = new Map<string, { readonly value: number; readonly rises: number }>();
   readonly #server: Server;
 
-  private constructor({ tls, headers }: ReceiverKind) {
+  private constructor({ tls, headers, takesVersion2 }: ReceiverKind) {
     const receive: RequestListener = (request, response) => {
       request.toArray().then(
         (chunks) => {
           const before = this.samples;
           if (chunks.length > 0) this.#count(uncompressSync(Buffer.concat(chunks)) as Buffer);
-          if (request.headers["content-type"]?.includes("write.v2"))
+          if (takesVersion2 && request.headers["content-type"]?.includes("write.v2"))
             response.setHeader("X-Prometheus-Remote-Write-Samples-Written", this.samples - before);
           response.writeHead(204, headers).end();
         },

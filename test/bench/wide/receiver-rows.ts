@@ -18,7 +18,7 @@ const rows: readonly ReceiverRow[] = [
   {
     name: "receiver-remote-write-2",
     beside: "vmagent, remote write 1.0",
-    ours: { flags: ["--remote-write-protocol=2.0"] },
+    ours: { receivers: [{ takesVersion2: true }] },
   },
   {
     name: "receiver-victoriametrics",
