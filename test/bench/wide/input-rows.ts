@@ -4,13 +4,14 @@ import { connect as connectHttp2 } from "node:http2";
 import { connect } from "node:net";
 import assert from "node:assert/strict";
 import { zstdCompressSync } from "node:zlib";
-import { uncompressSync } from "snappy";
+import { compressSync, uncompressSync } from "snappy";
 import { freePorts } from "../../support/free-port.ts";
+import { encodeSamples } from "../../support/traffic/write-request.ts";
 import { podLabels, summed } from "../aggregator/contenders.ts";
 import { requestSeries, SeriesLoad } from "../aggregator/series-load.ts";
 import { version2 } from "./encodings.ts";
 import { deliver, loadOf, type Relay, requestSteps, startRelay } from "./relay.ts";
-import { type Heading, type Row, type Setting, stage, times } from "./stage.ts";
+import { calls, type Heading, type Row, type Setting, stage, times } from "./stage.ts";
 
 interface Inputs extends Relay {
   readonly load: SeriesLoad;
@@ -101,6 +102,26 @@ function row(heading: Omit<Heading, "unit">, ours: (to: Inputs) => Sender, their
   return { ...heading, unit: "sample", work };
 }
 
+/** M3's JSON has one sample in a request. The peer gets as many requests of remote write. */
+const m3Json: Row<Inputs> = {
+  ...{ name: "input-m3-json", unit: "sample", beside: "vmagent, one sample in a request" },
+  work: async ({ url, write, load, aggregated, untilAggregated }, { isOurs }) => {
+    const series = times(load.requests, (request) => load.labelsOf(request)).flat();
+    const before = await aggregated();
+    return {
+      ...calls((value) => {
+        const labels = { ...series[value % series.length], __name__: `${summed}_by_json` };
+        const atMillis = Date.now();
+        if (!isOurs)
+          return write(compressSync(Buffer.from(encodeSamples([{ labels, atMillis, value }]))));
+        const sample = { tags: labels, timestamp: String(atMillis / 1_000), value };
+        return deliver(`${url}/api/v1/json/write`, Buffer.from(JSON.stringify(sample)), {});
+      }),
+      settle: (samples) => untilAggregated(before + samples),
+    };
+  },
+};
+
 const besideVersion1 = "vmagent, remote write 1.0";
 
 const rows = [
@@ -130,6 +151,7 @@ const rows = [
   row({ name: "input-otlp-protobuf" }, otlp),
   row({ name: "input-otlp-grpc", beside: "vmagent, OTLP by HTTP" }, otlpByGrpc, otlp),
   row({ name: "input-statsd", beside: besideVersion1 }, statsd, version1),
+  m3Json,
 ];
 
 const size = 4_000;

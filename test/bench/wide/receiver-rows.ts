@@ -1,5 +1,8 @@
 /** Samples that pass through to each kind of receiver. */
+import { once } from "node:events";
+import { createServer } from "node:http";
 import { until } from "../../support/deadline.ts";
+import { freePorts } from "../../support/free-port.ts";
 import { requestSeries } from "../aggregator/series-load.ts";
 import { certificate } from "./programs.ts";
 import { loadOf, type Relay, type RelaySetup, requestSteps, startRelay } from "./relay.ts";
@@ -59,8 +62,23 @@ function passing({ write, receivers }: Relay, setting: Setting): Work {
   };
 }
 
-/** A stage for each kind of receiver. */
-export const receiverStages = rows.map(({ name, beside = "vmagent", both, ours, theirs }) =>
+/** Starts a relay that gets its tokens from a server of OAuth 2. */
+async function startWithOauth({ isOurs }: Setting, stack: AsyncDisposableStack): Promise<Relay> {
+  const [port] = await freePorts(1);
+  const token = JSON.stringify({ access_token: "bench", token_type: "Bearer", expires_in: 3_600 });
+  const server = createServer((_, response) => {
+    response.writeHead(200, { "content-type": "application/json" }).end(token);
+  });
+  stack.defer(() => void server.close());
+  await once(server.listen(port, "127.0.0.1"), "listening");
+  const [url, id, secret] = isOurs
+    ? ["token-url", "client-id", "client-secret"].map((name) => `--remote-write-oauth2-${name}`)
+    : ["tokenUrl", "clientID", "clientSecret"].map((name) => `-remoteWrite.oauth2.${name}`);
+  const flags = [`${url}=http://127.0.0.1:${port}/`, `${id}=bench`, `${secret}=secret`];
+  return await startRelay(isOurs, stack, { flags });
+}
+
+const plainStages = rows.map(({ name, beside = "vmagent", both, ours, theirs }) =>
   stage({
     ...{ beside, size: 4_000 },
     start: ({ isOurs }, stack) =>
@@ -68,3 +86,12 @@ export const receiverStages = rows.map(({ name, beside = "vmagent", both, ours, 
     rows: [{ name, unit: "sample", work: passing }],
   }),
 );
+
+/** A stage for each kind of receiver. */
+export const receiverStages = [
+  ...plainStages,
+  stage({
+    ...{ beside: "vmagent", size: 4_000, start: startWithOauth },
+    rows: [{ name: "receiver-oauth2", unit: "sample", work: passing }],
+  }),
+];
