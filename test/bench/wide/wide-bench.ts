@@ -33,8 +33,8 @@ export const stages: readonly Stage[] = [
   ...adviceStages,
 ];
 
-/** How many stages wait for the real clock side by side. */
-const pacedLanes = Number(process.env["WIDE_LANES"] ?? 10);
+/** How many stages wait for the real clock side by side. With more, samples come late on two cores. */
+const pacedLanes = Number(process.env["WIDE_LANES"] ?? 4);
 
 /** Prints the table and writes the JSON. @returns Whether all rows could be measured. */
 export async function measureWide(options: BenchOptions, jsonPath: string): Promise<boolean> {
