@@ -26,6 +26,11 @@ export function fields<Shape extends z.ZodRawShape>(
   }, z.object(shape));
 }
 
+/** Compiles a schema for its first value. That takes milliseconds, which many bodies repay. */
+export function compiled<Value>(schema: z.ZodType<Value>): z.ZodType<Value> {
+  return z.lazy(() => z.compile(schema));
+}
+
 /** A string that may be absent. */
 export const text: z.ZodType<string> = z.string().default("");
 

@@ -12,7 +12,7 @@ import {
   type Status,
 } from "@quorate/registry";
 import { z } from "zod";
-import { duration, fields, flag, parseWith, text } from "./consul-json.ts";
+import { compiled, duration, fields, flag, parseWith, text } from "./consul-json.ts";
 
 /** A service, and the statuses with which its new checks begin. */
 export interface ServiceRegistration {
@@ -133,7 +133,8 @@ const serviceFields = {
   checks: z.array(checkBody).default([]),
 };
 const serviceBody = fields(serviceFields);
-const storedServiceBody = fields({ ...serviceFields, meta: storedMeta });
+const storedServiceBody = compiled(fields({ ...serviceFields, meta: storedMeta }));
+const externalCheckBody = compiled(checkBody);
 const externalDetails = fields({ definition: z.record(z.string(), z.unknown()).default({}) });
 
 type CheckBody = z.output<typeof checkBody>;
@@ -196,7 +197,7 @@ export function parseCheck(
   isExternal: boolean = false,
   options: FileOptions = {},
 ): CheckRegistration {
-  const body = parseWith(checkBody, value);
+  const body = parseWith(isExternal ? externalCheckBody : checkBody, value);
   const id = body.checkid || body.id || body.name;
   if (id === "") throw new HttpError(400, "Missing check name");
   const definition = isExternal

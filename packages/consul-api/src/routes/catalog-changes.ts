@@ -16,7 +16,7 @@ import {
 } from "@quorate/registry";
 import { z } from "zod";
 import { type Caller, requireAccess, requireWrite } from "../acl/caller.ts";
-import { fields, flag, readFields, text } from "../consul-json.ts";
+import { compiled, fields, flag, readFields, text } from "../consul-json.ts";
 import {
   type CheckRegistration,
   locality,
@@ -51,6 +51,7 @@ const registerBody = fields({
   check: z.unknown().optional(),
   checks: z.array(z.unknown()).max(50).default([]),
 });
+const compiledRegisterBody = compiled(registerBody);
 const deregisterBody = fields({ node: nodeName, datacenter: text, serviceid: text, checkid: text });
 const maintenanceId = /^_(node_maintenance$|service_maintenance:)/;
 
@@ -69,7 +70,7 @@ export function catalogChangeRoutes(context: Context): readonly Route[] {
 
 /** Nobody runs these checks: registering one again sets its status. */
 async function register(context: Context, { request, caller }: ApiCall): Promise<void> {
-  const body = await readFields(request, registerBody);
+  const body = await readFields(request, compiledRegisterBody);
   checkDatacenter(body.datacenter, context.datacenter);
   const service =
     body.service === undefined ? undefined : parseService(body.service, {}, true).definition;

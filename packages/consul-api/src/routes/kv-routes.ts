@@ -2,7 +2,7 @@
 import { HttpError, PreparedResponse, readBody, respondWithJson, type Route } from "@quorate/http";
 import { z } from "zod";
 import { type Caller, requireAccess, requireTree } from "../acl/caller.ts";
-import { bodyLimits, fields, parseJson, parseWith, text } from "../consul-json.ts";
+import { bodyLimits, compiled, fields, parseJson, parseWith, text } from "../consul-json.ts";
 import { isRead, type KvOperation, verbs } from "../kv/draft.ts";
 import { encodePair } from "../kv/kv-rows.ts";
 import { maxValueBytes } from "../kv/kv-rows.ts";
@@ -102,17 +102,19 @@ async function writeKey(
 }
 
 const number = z.union([z.string(), z.number()]).default(0).transform(String);
-const txnBody = z.array(
-  fields({
-    kv: fields({
-      verb: z.enum(verbs),
-      key: text,
-      value: z.base64().default(""),
-      flags: number,
-      index: number,
-      session: text,
-    }).optional(),
-  }),
+const txnBody = compiled(
+  z.array(
+    fields({
+      kv: fields({
+        verb: z.enum(verbs),
+        key: text,
+        value: z.base64().default(""),
+        flags: number,
+        index: number,
+        session: text,
+      }).optional(),
+    }),
+  ),
 );
 
 async function transact({ catalog, keySpace }: Context, call: ApiCall): Promise<void> {
