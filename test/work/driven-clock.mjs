@@ -37,6 +37,8 @@ export function driveClock(startMillis, seed) {
   Date.now = () => nowMillis;
   performance.now = () => nowMillis - startMillis;
   process.cpuUsage = () => ({ user: 0, system: 0 });
+  // Work takes no time on this clock, so the event loop only ever waits.
+  Object.defineProperty(performance.nodeTiming, "idleTime", { get: () => performance.now() });
   Object.assign(globalThis, {
     setTimeout: (/** @type {[Function]} */ ...given) => new Timer(false, ...given),
     setInterval: (/** @type {[Function]} */ ...given) => new Timer(true, ...given),

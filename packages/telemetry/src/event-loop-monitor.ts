@@ -1,9 +1,6 @@
 import { PerformanceObserver } from "node:perf_hooks";
 import type { Histogram } from "@quorate/platform";
-
-const periodMillis = 20;
-/** A shorter delay is no stall: other work of a turn takes as long. */
-const stallMillis = 10;
+import { type EventLoopSample, type EventLoopSampler, stallMillis } from "./event-loop-sampler.ts";
 
 /**
  * Why the event loop stood still:
@@ -21,64 +18,50 @@ export interface EventLoopMeter {
 }
 
 /** A stall whose cause is found at the next tick: V8 tells of garbage collection afterwards. */
-interface Stall {
-  readonly beginMillis: number;
-  readonly millis: number;
+interface Stall extends EventLoopSample {
   readonly cpuMillis: number;
 }
 
-/**
- * Measures how late a timer fires, which shows how long the event loop was blocked, and why.
- *
- * It is a plain timer every 20 ms, because `perf_hooks.monitorEventLoopDelay` has no buckets that
- * Prometheus could sum over several members.
- */
+/** Records how long the event loop was blocked, and why. */
 export class EventLoopMonitor {
   readonly #meter: EventLoopMeter;
-  readonly #timer: NodeJS.Timeout;
   readonly #observer: PerformanceObserver;
-  #lastMillis = performance.now();
   #lastCpu = process.cpuUsage();
   #stall: Stall | undefined;
   /** Garbage collections of late. */
   #collections: readonly { readonly startTime: number; readonly duration: number }[] = [];
 
-  constructor(meter: EventLoopMeter) {
+  constructor(sampler: EventLoopSampler, meter: EventLoopMeter) {
     this.#meter = meter;
     this.#observer = new PerformanceObserver((list) => {
       this.#collections = [...this.#collections, ...list.getEntries()];
     });
     this.#observer.observe({ entryTypes: ["gc"] });
-    this.#timer = setInterval(() => this.#onTick(), periodMillis);
-    this.#timer.unref();
+    sampler.onSample((sample) => this.#onSample(sample));
   }
 
   /** Idempotent. */
   close(): void {
-    clearInterval(this.#timer);
     this.#observer.disconnect();
   }
 
-  #onTick(): void {
+  #onSample(sample: EventLoopSample): void {
     if (this.#stall !== undefined) this.#explain(this.#stall);
-    const now = performance.now();
+    const { beginMillis, delayMillis, skippedCount } = sample;
     const cpu = process.cpuUsage();
-    const millis = Math.max(0, now - this.#lastMillis - periodMillis);
-    this.#meter.delaySeconds.observe(millis / 1_000);
-    if (millis >= stallMillis) {
+    for (let left = skippedCount; left > 0; left -= 1) this.#meter.delaySeconds.observe(0);
+    this.#meter.delaySeconds.observe(delayMillis / 1_000);
+    if (delayMillis >= stallMillis) {
       const { user, system } = this.#lastCpu;
       const cpuMillis = (cpu.user - user + cpu.system - system) / 1_000;
-      this.#stall = { beginMillis: this.#lastMillis, millis, cpuMillis };
+      this.#stall = { ...sample, cpuMillis };
     }
-    const keptMillis = this.#lastMillis;
-    this.#collections = this.#collections.filter(({ startTime }) => startTime >= keptMillis);
-    this.#lastMillis = now;
+    this.#collections = this.#collections.filter(({ startTime }) => startTime >= beginMillis);
     this.#lastCpu = cpu;
   }
 
-  #explain({ beginMillis, millis, cpuMillis }: Stall): void {
+  #explain({ beginMillis, endMillis, delayMillis: millis, cpuMillis }: Stall): void {
     this.#stall = undefined;
-    const endMillis = beginMillis + periodMillis + millis;
     const collectionMillis = this.#collections
       .filter(({ startTime }) => startTime >= beginMillis && startTime < endMillis)
       .reduce((sum, { duration }) => sum + duration, 0);

@@ -1,6 +1,7 @@
 import { memberCatalogue } from "./catalogue/member-catalogue.ts";
 import { extensiveRpcMetrics } from "./catalogue/rpc-metrics.ts";
 import { EventLoopMonitor } from "./event-loop-monitor.ts";
+import { EventLoopSampler } from "./event-loop-sampler.ts";
 import type { MemberInstruments } from "./member-instruments.ts";
 import { MetricRegistry } from "./metric-registry.ts";
 import { collectProcessMetrics, countFileDescriptors } from "./process-metrics.ts";
@@ -9,6 +10,8 @@ import {
   type RpcMethodName,
   type RpcMetricsObserver,
 } from "./rpc-metrics-observer.ts";
+
+const eventLoopSampleMillis = 20;
 
 /** Settings of {@link createMemberMetrics}. */
 export interface MemberMetricsOptions {
@@ -56,11 +59,16 @@ export function createMemberMetrics(options: MemberMetricsOptions): MemberMetric
   if (options.hasProcessMetrics === false) {
     return { registry, instruments, rpcObserver, close: () => undefined };
   }
-  collectProcessMetrics(registry);
+  const sampler = new EventLoopSampler(eventLoopSampleMillis);
+  collectProcessMetrics(registry, sampler);
   countFileDescriptors(registry, instruments);
-  const monitor = new EventLoopMonitor({
+  const monitor = new EventLoopMonitor(sampler, {
     delaySeconds: instruments.quorate_event_loop_delay_seconds,
     stallSeconds: (cause) => instruments.quorate_event_loop_stall_seconds.with({ cause }),
   });
-  return { registry, instruments, rpcObserver, close: () => monitor.close() };
+  const close = (): void => {
+    sampler.close();
+    monitor.close();
+  };
+  return { registry, instruments, rpcObserver, close };
 }
