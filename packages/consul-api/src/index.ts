@@ -31,7 +31,7 @@ export { userNameOf } from "./acl/token-users.ts";
 export { ConsulApi, type ConsulApiOptions, notServed } from "./consul-api.ts";
 export { parseJson, parseWith } from "./consul-json.ts";
 export { decodeEntry, defaultKvRoot, encodeEntry, maxValueBytes } from "./kv/kv-rows.ts";
-export { type Lock, readLocks } from "./kv/locks.ts";
+export { type Lock, Locks } from "./kv/locks.ts";
 export { isPartOfLock, isSessionRow, rootOfKeyRow, unlockedRow } from "./kv/past-rows.ts";
 export {
   type CheckRegistration,

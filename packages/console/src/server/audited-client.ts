@@ -12,21 +12,27 @@ export const memberTimeLimits = {
   defaultDeadlineMillis: 20_000,
 } as const;
 
+const browserHeader = "quorate-browser";
+
+/** The address of the browser, as the member has put it into a request. */
+export function browserOf(request: IncomingMessage): string {
+  return String(request.headers[browserHeader] ?? "unknown");
+}
+
 /**
- * A client for one request that a member has forwarded. Its calls carry the browser's address,
+ * A client for the requests that a member forwards. Its calls carry the browser's address,
  * which the member put into the request, so that the audit log names the browser and not the
  * console.
  */
 export function connectForBrowser(request: IncomingMessage, endpoints: readonly string[]): Client {
-  const name = "quorate-browser";
-  const address = String(request.headers[name] ?? "unknown");
+  const address = browserOf(request);
   const createChannel: typeof createHttp2Channel = (...given) => {
     const channel = createHttp2Channel(...given);
     const unary = channel.unary.bind(channel);
     const serverStream = channel.serverStream.bind(channel);
     const withAddress = (settings: Parameters<typeof unary>[2]): typeof settings => ({
       ...settings,
-      headers: new Map(settings.headers).set(name, address),
+      headers: new Map(settings.headers).set(browserHeader, address),
     });
     channel.unary = (path, message, settings, onOutcome) =>
       unary(path, message, withAddress(settings), onOutcome);

@@ -2,6 +2,7 @@ import type { Client } from "@quorate/client";
 import { credentialsOf, HttpError } from "@quorate/http";
 import { within } from "@quorate/platform";
 import { Catalog, defaultCatalogRoot, foreignFormats } from "@quorate/registry";
+import { RecentlyUsed } from "./recently-used.ts";
 import { mayRead, type Visitor } from "./visitor.ts";
 
 /**
@@ -18,15 +19,15 @@ interface View {
   readonly roots: Roots;
 }
 
-interface CachedCatalog {
+interface CachedCatalog extends Disposable {
   readonly catalog: Catalog;
   readonly started: Promise<void>;
-  readonly timer: NodeJS.Timeout;
 }
 
-const idleMillis = 600_000;
-const readMillis = 20_000;
-const maxCached = 8;
+/** How long a request waits for rows to be read into memory. */
+export const readMillis = 20_000;
+/** The number of users for whom rows are kept in memory. */
+export const maxCached = 8;
 /**
  * With this many instances or more, the first page is served without waiting for the whole catalog.
  */
@@ -35,8 +36,8 @@ export const largeInstances = 2_000;
 /** An in-memory catalog for each signed-in user, kept current by a watch with that user's token. */
 export class Catalogs implements Disposable {
   readonly #own: Client;
-  /** The catalogs by serialized view, the least recently used first. */
-  readonly #cache = new Map<string, CachedCatalog>();
+  /** The catalogs by serialized view. */
+  readonly #cache = new RecentlyUsed<CachedCatalog>(maxCached);
 
   constructor(own: Client) {
     this.#own = own;
@@ -65,7 +66,7 @@ export class Catalogs implements Disposable {
     read: (roots: Roots) => Promise<Part>,
   ): Promise<Part | undefined> {
     const view = await viewOf(visitor);
-    if (this.#cache.has(JSON.stringify(view))) return undefined;
+    if (this.#cache.peek(JSON.stringify(view)) !== undefined) return undefined;
     const prefix = `${view.roots.root}services/`;
     const { count } = await visitor.client.range({ prefix }, { countOnly: true });
     if (count < largeInstances) return undefined;
@@ -75,31 +76,21 @@ export class Catalogs implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    for (const key of this.#cache.keys()) this.#drop(key);
+    this.#cache[Symbol.dispose]();
   }
 
   #getOrStart(view: View): CachedCatalog {
-    const key = JSON.stringify(view);
-    const cached = this.#cache.get(key) ?? this.#follow(key, view);
-    this.#cache.delete(key);
-    this.#cache.set(key, cached);
-    cached.timer.refresh();
-    for (const oldest of [...this.#cache.keys()].slice(0, -maxCached)) this.#drop(oldest);
-    return cached;
-  }
-
-  #follow(key: string, { token, roots }: View): CachedCatalog {
-    const catalog = new Catalog(this.#own.withToken(token), roots);
-    const timer = setTimeout(() => this.#drop(key), idleMillis);
-    return { catalog, started: catalog.follow(), timer };
-  }
-
-  #drop(key: string): void {
-    const cached = this.#cache.get(key);
-    this.#cache.delete(key);
-    clearTimeout(cached?.timer);
-    cached?.catalog.close();
-    cached?.catalog.client.close();
+    return this.#cache.use(JSON.stringify(view), () => {
+      const catalog = new Catalog(this.#own.withToken(view.token), view.roots);
+      return {
+        catalog,
+        started: catalog.follow(),
+        [Symbol.dispose]() {
+          catalog.close();
+          catalog.client.close();
+        },
+      };
+    });
   }
 }
 
@@ -109,12 +100,19 @@ export function leftOutOf({ root, registryRoot }: Roots): string | undefined {
   return registryRoot === foreignFormats.registry ? undefined : foreignFormats.registry;
 }
 
-async function viewOf({ client, request }: Visitor): Promise<View> {
+/** A request asks the store for its permissions only once. */
+const views = new WeakMap<Visitor, Promise<View>>();
+
+function viewOf(visitor: Visitor): Promise<View> {
+  return views.getOrInsertComputed(visitor, readView);
+}
+
+async function readView({ client, request }: Visitor): Promise<View> {
   const root = defaultCatalogRoot;
   const registry = foreignFormats.registry;
-  const [hasRoot, hasRegistry] = await Promise.all(
-    [root, registry].map((each) => mayRead(client, each)),
-  );
+  const [hasRoot, hasRegistry] = (await mayRead(client, root, registry))
+    ? [true, true]
+    : await Promise.all([root, registry].map((each) => mayRead(client, each)));
   if (!hasRoot && !hasRegistry)
     throw new HttpError(403, `To see services, a user needs the permission to read ${root}`);
   const credentials = credentialsOf(request);

@@ -5,15 +5,15 @@
  */
 import { isUtf8 } from "node:buffer";
 import { type Client, compare, type KeyValue, op, toText } from "@quorate/client";
-import { defaultKvRoot, type Lock, readLocks } from "@quorate/consul-api";
+import type { Lock } from "@quorate/consul-api";
 import type { Route } from "@quorate/http";
 import { codeOf, keyText } from "@quorate/platform";
 import { defaultHistoryRoot } from "@quorate/registry";
 import type { LeaseView, Page, Queue, QueueEntry } from "../api.ts";
+import { type ConsulLocks, consulPrefix } from "./consul-locks.ts";
 import { type Endpoints, pageOf, type Query, searchOf } from "./endpoint.ts";
 import { askedMillisIn, nameIn, ownerOf } from "./holders.ts";
 import {
-  mayRead,
   rangeOf,
   readableParts,
   readableSpans,
@@ -26,7 +26,6 @@ const shownEntries = 10;
 const shownCharacters = 500;
 /** The value of a reader in a read-write lock. */
 const reader = "read";
-const consulPrefix = `${defaultKvRoot}kv/`;
 const keysPerTransaction = 100;
 /** A call costs about as much as reading this many keys without their values. */
 const keysPerCall = 100;
@@ -35,8 +34,8 @@ const slash = 0x2f;
 const atSign = 0x40;
 
 /** The routes of the page "Leaders and locks". */
-export function queueRoutes({ get }: Endpoints): readonly Route[] {
-  return [get("/queues", list)];
+export function queueRoutes({ get }: Endpoints, consul: ConsulLocks): readonly Route[] {
+  return [get("/queues", (visitor, query) => list(visitor, query, consul))];
 }
 
 /**
@@ -54,15 +53,11 @@ export async function leaseView(client: Client, lease: bigint): Promise<LeaseVie
   }
 }
 
-async function list(visitor: Visitor, query: Query): Promise<Page<Queue>> {
+async function list(visitor: Visitor, query: Query, consul: ConsulLocks): Promise<Page<Queue>> {
   const { client } = visitor;
   const isWanted = searchOf(query);
   const spans = await readableSpans(visitor);
-  const queues = await findQueues(client, spans);
-  const lockParts = readableParts(spanBelow(Buffer.from(consulPrefix)), spans);
-  const locks = (await mayRead(client, `${defaultKvRoot}sessions/`))
-    ? await readLocks(client, lockParts.map(rangeOf))
-    : [];
+  const [queues, locks] = await Promise.all([findQueues(client, spans), consul.of(visitor, spans)]);
   const found = [
     ...Array.from(queues, ([name, kvs]) => ({ name, read: () => describe(client, name, kvs) })),
     ...locks.map((lock) => ({ name: lock.name, read: () => describeLock(client, lock) })),
@@ -81,6 +76,7 @@ async function findQueues(
   spans: readonly Span[] | undefined,
 ): Promise<Map<string, KeyValue[]>> {
   const leases = await leasesOf(client);
+  if (leases?.size === 0) return new Map();
   const everything = spanBelow(Buffer.of());
   // Only a user who may read all keys of a lease may list them.
   const asksLeases =

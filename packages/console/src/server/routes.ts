@@ -21,6 +21,7 @@ import { z } from "zod";
 import { backupRoute } from "./backup.ts";
 import { Catalogs } from "./catalogs.ts";
 import { clusterRoutes } from "./cluster.ts";
+import { ConsulLocks } from "./consul-locks.ts";
 import { countRoutes } from "./counts.ts";
 import { endpoints } from "./endpoint.ts";
 import { keyRoutes } from "./keys.ts";
@@ -33,7 +34,7 @@ import { RuleRoutes } from "./rules.ts";
 import { serviceRoutes } from "./services.ts";
 import { tokenRoutes } from "./tokens.ts";
 import { userRoutes } from "./users.ts";
-import { visitors } from "./visitor.ts";
+import { Visitors } from "./visitors.ts";
 
 /** The console's routes, and the state that they keep between requests. */
 export interface WebConsole extends AsyncDisposable {
@@ -46,7 +47,7 @@ export interface ConsoleOptions {
    * A client of the store. Only its endpoints and TLS are used: each request acts as its own user.
    */
   readonly client: Client;
-  /** Creates a client that replaces `client` for one request. */
+  /** Creates a client that replaces `client` for the requests of one browser. */
   readonly connectFor?: (request: IncomingMessage) => Client;
   readonly guard: GuardOptions;
   /**
@@ -69,7 +70,8 @@ export async function createConsole(options: ConsoleOptions): Promise<WebConsole
   const site = await siteRoutes(builtFile("console"));
   const closed = new AbortController();
   const catalogs = new Catalogs(own);
-  const access = visitors(own, connectFor);
+  const locks = new ConsulLocks(own);
+  const access = new Visitors(own, connectFor);
   const made = endpoints(access);
   const api: RouteTable = {
     root: "/console/api",
@@ -78,7 +80,7 @@ export async function createConsole(options: ConsoleOptions): Promise<WebConsole
       signOutRoute(own),
       ...serviceRoutes(made, catalogs),
       ...nodeRoutes(made, catalogs),
-      ...queueRoutes(made),
+      ...queueRoutes(made, locks),
       ...new RuleRoutes({ tls: options.anonymousTls, now, signal: closed.signal }).routes(made),
       ...readerRoutes(made, now),
       ...countRoutes(made, options.anonymousTls),
@@ -115,7 +117,7 @@ export async function createConsole(options: ConsoleOptions): Promise<WebConsole
     }),
     [Symbol.asyncDispose]() {
       closed.abort();
-      catalogs[Symbol.dispose]();
+      for (const each of [catalogs, locks, access]) each[Symbol.dispose]();
       return Promise.resolve();
     },
   };

@@ -5,7 +5,7 @@
 import type { IncomingMessage } from "node:http";
 import { PermissionType } from "@quorate/api";
 import { type Client, type KeyRange, op, prefixEnd } from "@quorate/client";
-import { type Access, credentialsOf, HttpError, storeUser } from "@quorate/http";
+import { credentialsOf, HttpError } from "@quorate/http";
 import { codeOf } from "@quorate/platform";
 
 /** A user of the console during one request. */
@@ -19,25 +19,6 @@ export interface Visitor {
 export interface Span {
   readonly begin: Buffer;
   readonly end: Buffer | undefined;
-}
-
-/**
- * The access rule that admits the store's users. It needs no quorum, so that a broken cluster can
- * be inspected.
- */
-export function visitors(
-  own: Client,
-  connectFor?: (request: IncomingMessage) => Client,
-): Access<Visitor> {
-  const usersOf = (base: Client): Access<Client> =>
-    storeUser(base, (client) => client.maintenance.status({}));
-  return {
-    name: usersOf(own).name,
-    admit: async (request, serve) => {
-      await using base = connectFor?.(request);
-      await usersOf(base ?? own).admit(request, (client) => serve({ client, request }));
-    },
-  };
 }
 
 /** Whether authentication is enabled in the store. */
@@ -142,14 +123,14 @@ export function keyAfter(key: Uint8Array): Buffer {
 }
 
 /**
- * Whether the user may read all keys with a prefix. Reads nothing: the store also checks a branch
- * that it does not run.
+ * Whether the user may read all keys with these prefixes. Reads nothing: the store also checks a
+ * branch that it does not run.
  */
-export async function mayRead(client: Client, prefix: string): Promise<boolean> {
+export async function mayRead(client: Client, ...prefixes: readonly string[]): Promise<boolean> {
   try {
     await client
       .txn()
-      .else(op.get({ prefix }, { serializable: true }))
+      .else(...prefixes.map((prefix) => op.get({ prefix }, { serializable: true })))
       .commit();
     return true;
   } catch (error) {

@@ -186,6 +186,40 @@ test("locks among many keys are found by their leases, without reading the other
   assert.ok(sentBytes < 100_000, `the member has sent ${sentBytes} bytes`);
 });
 
+test("Consul's keys are read once, and each later request has the locks of its moment", async () => {
+  await using cluster = await ClusterProcesses.start(1);
+  await using agent = await startAgent([`--endpoints=${cluster.endpoints.join()}`]);
+  const put = async (path: string, body = "{}"): Promise<{ ID: string }> =>
+    (await (await fetch(`${agent.url}/v1/${path}`, { method: "PUT", body })).json()) as {
+      ID: string;
+    };
+  const origin = `http://${cluster.endpoints[0]}`;
+  const names = async (): Promise<string[]> => {
+    const { items } = (await (await fetch(`${origin}/console/api/queues`)).json()) as Page<Queue>;
+    return items.map(({ name }) => name);
+  };
+  const sentBytes = async (): Promise<number> => {
+    const metrics = await (await fetch(`${origin}/metrics`)).text();
+    return Number(/^etcd_network_client_grpc_sent_bytes_total (\S+)/m.exec(metrics)?.[1]);
+  };
+  await put("kv/large", "x".repeat(400_000));
+  const { ID } = await put("session/create");
+  await put(`kv/c?acquire=${ID}`);
+  assert.deepEqual(await names(), ["c"]);
+  const before = await sentBytes();
+  for (const key of ["b", "a"]) await put(`kv/${key}?acquire=${ID}`);
+  assert.deepEqual(await names(), ["a", "b", "c"]);
+  await put(`kv/b?release=${ID}`);
+  assert.deepEqual(await names(), ["a", "c"]);
+  await fetch(`${agent.url}/v1/kv/a`, { method: "DELETE" });
+  assert.deepEqual(await names(), ["c"]);
+  await put("session/create");
+  await put(`session/destroy/${ID}`);
+  assert.deepEqual(await names(), []);
+  const sent = (await sentBytes()) - before;
+  assert.ok(sent < 200_000, `the member has sent ${sent} bytes`);
+});
+
 test("a restricted user sees its locks and Consul's semaphores, but no key that only looks like a lock", async () => {
   await using cluster = await ClusterProcesses.start(1, { flags: ["--bcrypt-cost=4"] });
   await using client = connect({ endpoints: cluster.endpoints });

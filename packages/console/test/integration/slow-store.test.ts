@@ -75,3 +75,33 @@ describe("a slow store", { concurrency: 2 }, () => {
     assert.deepEqual([entries.map(({ key }) => key), next], [["a/", "b/"], undefined]);
   });
 });
+
+test("reads share a connection only if they have the same token, which each must still prove", async () => {
+  await using cluster = await ClusterProcesses.start(1, { flags: ["--bcrypt-cost=4"] });
+  let channels = 0;
+  const createChannel: typeof createHttp2Channel = (...given) => {
+    channels += 1;
+    return createHttp2Channel(...given);
+  };
+  await using client = connect({ endpoints: cluster.endpoints, runtime: { createChannel } });
+  const { auth } = client;
+  await auth.userAdd({ name: "root", password: "pass" });
+  await auth.roleAdd({ name: "root" });
+  await auth.userGrantRole({ user: "root", role: "root" });
+  await auth.authEnable({});
+  const { token } = await auth.authenticate({ name: "root", password: "pass" });
+  const tls = () => Promise.resolve(undefined);
+  const guard = { allowedHosts: ["*"], corsOrigins: [] };
+  const options = { client, guard, tls, anonymousTls: tls, now: Date.now, logError: assert.fail };
+  await using app = await createConsole(options);
+  using server = await listen(createServer(app.router));
+  const headers = { Authorization: `Bearer ${token}`, "Quorate-User": "root" };
+  const statusOf = async (path: string, init: RequestInit): Promise<number> =>
+    (await fetch(`${server.url}/console/api/${path}`, init)).status;
+  const before = channels;
+  for (let left = 5; left > 0; left -= 1) assert.equal(await statusOf("keys", { headers }), 200);
+  assert.equal(channels - before, 1);
+  assert.equal(await statusOf("keys", {}), 401);
+  assert.equal(await statusOf("sign-out", { method: "POST", headers }), 200);
+  assert.equal(await statusOf("keys", { headers }), 401);
+});

@@ -1,5 +1,5 @@
 /** The locks and semaphores of Consul's sessions, for a reader that is no agent. */
-import { type Client, type KeyRange, type KeyValue, toText } from "@quorate/client";
+import { type Client, type KeyRange, type KeyValue, Mirror, toText } from "@quorate/client";
 import { z } from "zod";
 import { decodeEntry, defaultKvRoot } from "./kv-rows.ts";
 import { parseSession, type Session } from "./sessions.ts";
@@ -35,32 +35,100 @@ const sessionsPrefix = `${defaultKvRoot}sessions/`;
 const kvPrefix = `${defaultKvRoot}kv/`;
 const semaphoreEnd = "/.lock";
 
+/** A key that was acquired, or the state of a semaphore. */
+interface LockRow extends Pick<Contender, "value" | "modRevision"> {
+  readonly key: string;
+  /** The id of a session, which may have ended. */
+  readonly holder: string | undefined;
+}
+
+/** The mirrors of all ranges, and the rows of locks that they have found. */
+interface Following {
+  readonly mirrors: readonly Mirror<LockRow | undefined>[];
+  readonly rows: ReadonlyMap<string, LockRow>;
+  readonly ended: AbortController;
+}
+
 /**
- * Reads them at one revision. If there is a session, that takes all values.
- *
- * @param ranges - The parts of `<root>kv/` to look at.
+ * Finds the locks. No row lists every key that a session holds, so the first read that finds a
+ * session takes all values. From then on, watches bring the changes.
  */
-export async function readLocks(client: Client, ranges: readonly KeyRange[]): Promise<Lock[]> {
-  const { kvs, revision } = await client.range({ prefix: sessionsPrefix });
-  const sessions = new Map(kvs.map((kv) => [kv.keyText().slice(sessionsPrefix.length), kv]));
+export class Locks implements Disposable {
+  readonly #client: Client;
+  readonly #ranges: readonly KeyRange[];
+  #following: Following | undefined;
+
+  /** @param ranges - The parts of `<root>kv/` to look at. */
+  constructor(client: Client, ranges: readonly KeyRange[]) {
+    this.#client = client;
+    this.#ranges = ranges;
+  }
+
+  /**
+   * The locks, with all changes that were made before this call.
+   *
+   * @param reader - Reads the sessions.
+   * @throws Errors of the store.
+   */
+  async read(reader: Client): Promise<Lock[]> {
+    const { kvs } = await reader.range({ prefix: sessionsPrefix });
+    if (kvs.length === 0) return [];
+    if (this.#following?.ended.signal.aborted !== false) this.#following = this.#follow();
+    const { mirrors, rows, ended } = this.#following;
+    const areCurrent = await Promise.all(mirrors.map((mirror) => mirror.sync()));
+    ended.signal.throwIfAborted();
+    if (areCurrent.includes(false)) throw new Error("Cannot read the locks: the client is closed");
+    const sessions = new Map(kvs.map((kv) => [kv.keyText().slice(sessionsPrefix.length), kv]));
+    const sorted = [...rows.values()].sort((one, other) => (one.key < other.key ? -1 : 1));
+    return locksOf(sorted, sessions);
+  }
+
+  [Symbol.dispose](): void {
+    this.#following?.ended.abort();
+  }
+
+  #follow(): Following {
+    const ended = new AbortController();
+    const rows = new Map<string, LockRow>();
+    const options = { parse: parseLockRow, pageSize: 200, signal: ended.signal };
+    const mirrors = this.#ranges.map((range) => new Mirror(this.#client, range, options));
+    for (const mirror of mirrors)
+      mirror.start({
+        onUpdate: ({ changes }) => {
+          for (const { key, row } of changes) {
+            if (row !== undefined) rows.set(key, row);
+            else rows.delete(key);
+          }
+        },
+        // A read that waits gets the error, and the next one begins again.
+        onError: (error) => ended.abort(error),
+      });
+    return { mirrors, rows, ended };
+  }
+}
+
+/** @returns Undefined for an ordinary key, so that its value is not kept. */
+function parseLockRow(kv: KeyValue): LockRow | undefined {
+  const key = kv.keyText().slice(kvPrefix.length);
+  const { holder, value, modRevision } = decodeEntry(kv);
+  if (holder === undefined && !key.endsWith(semaphoreEnd)) return undefined;
+  return { key, holder: holder?.id, value: Uint8Array.from(value), modRevision };
+}
+
+function locksOf(rows: readonly LockRow[], sessions: ReadonlyMap<string, KeyValue>): Lock[] {
   const acquired = new Map<string, Contender>();
   const semaphores = new Map<string, z.infer<typeof semaphore>>();
-  const take = (kv: KeyValue): void => {
-    const key = kv.keyText().slice(kvPrefix.length);
-    const { holder, value, modRevision } = decodeEntry(kv);
-    const row = holder && sessions.get(holder.id);
+  for (const { key, holder, value, modRevision } of rows) {
+    const row = holder === undefined ? undefined : sessions.get(holder);
     if (holder !== undefined && row !== undefined) {
       const { name = "", node = "" } = parseSession(row.text()) ?? {};
-      const own = { session: { id: holder.id, name, node }, lease: row.lease, modRevision };
-      acquired.set(key, { ...own, value: Uint8Array.from(value), isHolding: true });
+      const session = { id: holder, name, node };
+      acquired.set(key, { session, lease: row.lease, modRevision, value, isHolding: true });
     } else if (key.endsWith(semaphoreEnd)) {
       const state = parseSemaphore(value);
       if (state !== undefined) semaphores.set(key.slice(0, -semaphoreEnd.length), state);
     }
-  };
-  for (const range of sessions.size === 0 ? [] : ranges)
-    for await (const page of client.pages(range, { revision, pageSize: 200 }))
-      page.kvs.forEach(take);
+  }
 
   const locks = new Map<string, Lock & { readonly contenders: Contender[] }>();
   for (const [key, contender] of acquired) {
