@@ -49,6 +49,7 @@ export class Binding implements Disposition, BindingDefinition {
   readonly isPassedThrough: boolean;
   readonly wasPassedThrough: boolean;
   readonly isUnfit: boolean;
+  readonly isUntyped: boolean;
   /** The outputs in this instance's shards. */
   outputs: readonly Output[];
   /** The time range in which the binding was last found valid, and the binder's generation then. */
@@ -73,11 +74,8 @@ export class Binding implements Disposition, BindingDefinition {
     this.isPassedThrough = definition.isPassedThrough;
     this.wasPassedThrough = definition.wasPassedThrough;
     this.isUnfit = definition.isUnfit;
+    this.isUntyped = definition.signature.endsWith(untypedSuffix);
     this.outputs = outputs;
-  }
-
-  get isUntyped(): boolean {
-    return this.signature.endsWith(untypedSuffix);
   }
 
   /** Whether its series become counters once their histogram or summary is seen. */
