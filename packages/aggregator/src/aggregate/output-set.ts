@@ -111,9 +111,13 @@ export class OutputSet {
    */
   fedBy(output: Output, level: number, key?: SeriesKey): Output {
     if (key === undefined && output.next?.isForgotten === false) return output.next;
-    const fed = this.obtain(fedPlanOf(output.plan, key) ?? output.plan, level + 1);
+    let fed = key === undefined ? undefined : output.nextByKey?.get(key);
+    if (fed?.isForgotten !== false) {
+      fed = this.obtain(fedPlanOf(output.plan, key) ?? output.plan, level + 1);
+      if (key === undefined) output.next = fed;
+      else (output.nextByKey ??= new Map()).set(key, fed);
+    }
     fed.isRenamed ||= output.isRenamed;
-    if (key === undefined) output.next = fed;
     return fed;
   }
 

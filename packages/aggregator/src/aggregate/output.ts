@@ -163,6 +163,8 @@ export class Output {
   isForgotten = false;
   /** The output that receives this one's results, cached after the first lookup. */
   next: Output | undefined;
+  /** The same for the outputs with other labels that its feeder feeds, such as buckets. */
+  nextByKey: Map<SeriesKey, Output> | undefined;
   /** Hands closed windows to other outputs; undefined if this output has results of its own. */
   feeder: Feeder | undefined;
   /**

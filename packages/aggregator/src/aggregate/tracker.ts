@@ -28,7 +28,6 @@ import {
   plainIncreaseOf,
 } from "./counter.ts";
 import { noteLate } from "./companions.ts";
-import { seriesIdOf } from "./feeds/series-feeder.ts";
 import { addGap, intervalAtGap, isFirstGap, isGap } from "./gaps.ts";
 import type { CatchUp, Output, WindowGroup } from "./output.ts";
 import type { Ownership } from "../model/ownership.ts";
@@ -613,13 +612,7 @@ export class Tracker {
         // A range in PromQL includes its end, so a sample exactly on a boundary belongs to the
         // earlier window.
         const { accumulator } = output.windowAt(Math.max(atMillis - 1, closedMillis));
-        const series = this.#table.index.read(row);
-        accumulator.addSample?.(
-          seriesIdOf(series.key(), series.stream()),
-          atMillis,
-          sample.value,
-          isMarker,
-        );
+        accumulator.addSample?.(this.#table.idOf(row), atMillis, sample.value, isMarker);
       } else if (output.consumes === "samples" && atMillis >= closedMillis && !isMarker) {
         const isTimer = binding.type === "timer";
         const window = output.windowAt(isTimer ? this.#countedMillis(output, atMillis) : atMillis);

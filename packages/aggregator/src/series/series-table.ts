@@ -1,4 +1,4 @@
-import type { NativeHistogram } from "@quorate/samples";
+import type { NativeHistogram, SeriesKey } from "@quorate/samples";
 import { History } from "./history.ts";
 import type { Blocks } from "./interner.ts";
 import { RowHints } from "./row-hints.ts";
@@ -15,8 +15,8 @@ export interface TableImage<States = Uint8Array, Places = Int32Array> extends In
 }
 
 /**
- * The input series that rules aggregate, with their state, by row. Only native histograms use the
- * heap.
+ * The input series that rules aggregate, with their state, by row. Only native histograms and
+ * the ids that were asked for use the heap.
  */
 export class SeriesTable {
   readonly index: SeriesIndex;
@@ -25,6 +25,7 @@ export class SeriesTable {
   readonly hints: RowHints;
   /** The last native histogram of each series that has any, by row. */
   readonly histograms: Map<number, NativeHistogram>;
+  readonly #ids: (string | undefined)[] = [];
 
   /** Begins empty, or from a snapshot whose arrays it takes over without copying. */
   constructor(image?: TableImage) {
@@ -47,6 +48,18 @@ export class SeriesTable {
     this.index.remove(row);
     this.states.write(row, noSample, noSample.owner);
     this.histograms.delete(row);
+    if (this.#ids[row] !== undefined) this.#ids[row] = undefined;
+  }
+
+  /**
+   * The id of a row's series. It is made once, so that all windows and feeders share one string,
+   * which their maps need not hash or compare again.
+   */
+  idOf(row: number): string {
+    const known = this.#ids[row];
+    if (known !== undefined) return known;
+    const series = this.index.read(row);
+    return (this.#ids[row] = seriesIdOf(series.key(), series.stream()));
   }
 
   /** Takes a snapshot. No series may be removed until it is read. */
@@ -59,6 +72,11 @@ export class SeriesTable {
       histograms: new Map(this.histograms),
     };
   }
+}
+
+/** The id of an input series. Unlike its row, it is the same on all replicas. */
+export function seriesIdOf(key: SeriesKey, stream: string): string {
+  return `${key.length} ${key}${stream}`;
 }
 
 const noSample = new SeriesState();

@@ -1,4 +1,5 @@
 import { type Plan, withLabel } from "@quorate/planner";
+import type { SeriesKey } from "@quorate/samples";
 import { list, number } from "../../model/record-codec.ts";
 import { BucketCounts, rangeOf } from "../kinds/bucket-counts.ts";
 import type { Window } from "../kinds/accumulator.ts";
@@ -10,11 +11,12 @@ import type { FeedContext, Feeder } from "./feeder.ts";
  */
 export class BucketFeeder implements Feeder {
   readonly #plan: Plan;
-  readonly #buckets: Set<number>;
+  /** The labels of each bucket's output. */
+  readonly #buckets = new Map<number, SeriesKey>();
 
   constructor(plan: Plan, saved?: unknown) {
     this.#plan = plan;
-    this.#buckets = new Set(saved === undefined ? [] : list(number).read(saved));
+    if (saved !== undefined) for (const bucket of list(number).read(saved)) this.#add(bucket);
   }
 
   get isActive(): boolean {
@@ -25,15 +27,20 @@ export class BucketFeeder implements Feeder {
     const { accumulator, liveSeries = 0 } = window ?? {};
     const counts = accumulator instanceof BucketCounts ? accumulator.counts : undefined;
     if (liveSeries === 0) this.#buckets.clear();
-    for (const bucket of counts?.keys() ?? []) this.#buckets.add(bucket);
-    for (const bucket of this.#buckets) {
-      const target = context.target(withLabel(this.#plan.key, "vmrange", rangeOf(bucket)));
+    for (const bucket of counts?.keys() ?? []) this.#add(bucket);
+    for (const [bucket, key] of this.#buckets) {
+      const target = context.target(key);
       target.liveSeries += liveSeries;
       target.accumulator.add(counts?.get(bucket) ?? 0, 1, 0, endMillis);
     }
   }
 
   save(): unknown {
-    return [...this.#buckets];
+    return [...this.#buckets.keys()];
+  }
+
+  #add(bucket: number): void {
+    if (this.#buckets.has(bucket)) return;
+    this.#buckets.set(bucket, withLabel(this.#plan.key, "vmrange", rangeOf(bucket)));
   }
 }

@@ -3,6 +3,7 @@ import { type Plan, type SeriesFeed } from "@quorate/planner";
 import { usualReplicaLabels } from "@quorate/rules";
 import { decodeLabels, encodeLabels, type SeriesKey } from "@quorate/samples";
 import { type Cadence, noteInterval, seriesFlags } from "../../series/series-state.ts";
+import { seriesIdOf } from "../../series/series-table.ts";
 import {
   boolean,
   list,
@@ -66,14 +67,6 @@ const codec = map(
     wasLagging: ["wasLagging", boolean],
   }),
 );
-
-/**
- * The id of an input series in {@link SeriesSamples}. Unlike its row, it is the same on all
- * replicas.
- */
-export function seriesIdOf(key: SeriesKey, stream: string): string {
-  return `${key.length} ${key}${stream}`;
-}
 
 /**
  * Processes each input series' samples in time order when a window closes: deduplicates them,
@@ -159,7 +152,7 @@ export class SeriesFeeder implements Feeder {
    */
   #isInGap(endMillis: number, later: readonly Window[]): boolean {
     const next = later.find(
-      ({ accumulator }) => accumulator instanceof SeriesSamples && accumulator.bySeries.size > 0,
+      ({ accumulator }) => accumulator instanceof SeriesSamples && !accumulator.isEmpty,
     );
     const isCapped = this.#plan.feeds?.[1] !== undefined;
     const untilMillis = next?.period.startMillis ?? (isCapped ? endMillis : undefined);
@@ -191,15 +184,19 @@ export class SeriesFeeder implements Feeder {
 
   #copiesOf(window: Window | undefined): ReadonlyMap<string, readonly Copy[]> {
     const copies = new Map<string, Copy[]>();
-    if (!(window?.accumulator instanceof SeriesSamples)) return copies;
-    for (const [series, samples] of window.accumulator.bySeries) {
-      const [id, replica] = splitReplica(series, this.#feed);
+    const samples = window?.accumulator;
+    if (!(samples instanceof SeriesSamples)) return copies;
+    for (const [series, places] of samples.placesBySeries()) {
+      // The id of a track has none of the usual replica labels, so it need not be searched for them.
+      const isTrack = this.#feed.replicaLabel === "" && this.#tracks.has(series);
+      const [id, replica] = isTrack ? [series, ""] : splitReplica(series, this.#feed);
       const all = copies.get(id) ?? [];
       copies.set(id, all);
-      for (let at = 0; at < samples.length; at += 3) {
-        const [atMillis = 0, value = 0, isMarker] = [samples[at], samples[at + 1], samples[at + 2]];
-        if (isMarker === 1 || this.#counts(value))
-          all.push({ replica, atMillis, value, isMarker: isMarker === 1 });
+      for (const place of places) {
+        const value = samples.valueAt(place);
+        const isMarker = samples.isMarkerAt(place);
+        if (isMarker || this.#counts(value))
+          all.push({ replica, atMillis: samples.millisAt(place), value, isMarker });
       }
     }
     return copies;
