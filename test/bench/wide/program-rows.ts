@@ -79,8 +79,8 @@ function idling(pids: readonly number[], { isQuick }: Setting): Work {
     meter: meterOf(pids),
     step: () => pause(1_000, 1),
     check: async () => assert.ok((await meterOf(pids).peakBytes()) > 0, "the program has ended"),
-    // V8 collects the garbage of a start only after some time without work.
-    steps: isQuick ? { warm: 1, measured: 2 } : { warm: 25, measured: 15 },
+    // V8 collects the garbage of a start once, some 32 s after it.
+    steps: isQuick ? { warm: 1, measured: 2 } : { warm: 35, measured: 15 },
   };
 }
 
