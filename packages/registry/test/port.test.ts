@@ -2,6 +2,8 @@ import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
+import files from "node:fs/promises";
+import { syncBuiltinESMExports } from "node:module";
 import { type AddressInfo, connect, createServer } from "node:net";
 import { test } from "node:test";
 import { promisify } from "node:util";
@@ -56,4 +58,19 @@ test("PortWatch assumes a call that it could not see, but none where nothing lis
   await using socket = createSocket("udp4").bind(port, "127.0.0.1");
   await once(socket, "listening");
   assert.equal(await isCalled(), true);
+});
+
+test("once PortWatch has found the server, it reads only the table that has it", async (t) => {
+  await using server = createServer().listen(0, "127.0.0.1");
+  await once(server, "listening");
+  const calls = new Calls(clock.monotonicMillis());
+  using watch = new PortWatch(host, (server.address() as AddressInfo).port, clock);
+  await watch.look(calls);
+  const open = t.mock.method(files, "open");
+  syncBuiltinESMExports();
+  await watch.look(calls);
+  const paths = open.mock.calls.map((call) => call.arguments[0]);
+  open.mock.restore();
+  syncBuiltinESMExports();
+  assert.deepEqual(paths, ["/proc/net/tcp"]);
 });

@@ -10,6 +10,7 @@ import type { Calls } from "./drain.ts";
 
 /** A row of a table in `/proc/net`. */
 interface SocketRow {
+  readonly table: string;
   readonly port: number;
   readonly peerPort: number;
   readonly state: string;
@@ -17,11 +18,15 @@ interface SocketRow {
   readonly closedMillis: number;
 }
 
+const tcpTables: readonly string[] = ["tcp", "tcp6"];
 const listening = "0A";
 /** The timer of a connection that the kernel remembers after its end. */
 const timeWaitTimer = "03";
 const timeWaitMillis = 60_000;
 const connectMillis = 500;
+/** Holds the heading of a table and about two rows. */
+const firstReadBytes = 512;
+const maxReadBytes = 8_192;
 
 /**
  * Fails if callers would be refused at an address. Its server may be on this host, or behind a
@@ -59,6 +64,8 @@ export class PortWatch implements Disposable {
   readonly #clock: Clock;
   /** When this process last connected from each port. Its health checks are no calls. */
   readonly #ownPorts = new Map<number, number>();
+  /** To list a table, the kernel walks all its buckets, which takes milliseconds however empty. */
+  #tables: readonly string[] = tcpTables;
   #hasLooked = false;
 
   constructor(host: string, port: number, clock: Clock) {
@@ -71,11 +78,14 @@ export class PortWatch implements Disposable {
   /** Adds the calls that the kernel knows of. */
   async look(calls: Calls): Promise<void> {
     const rows: SocketRow[] = [];
-    for (const table of ["tcp", "tcp6"])
+    for (const table of this.#tables)
       for await (const row of readTable(table)) if (row.port === this.#port) rows.push(row);
     const nowMillis = this.#clock.monotonicMillis();
+    const isListening = rows.some(({ state }) => state === listening);
+    // A connection is in the table of the socket that has accepted it.
+    this.#tables = isListening ? [...new Set(rows.map(({ table }) => table))] : tcpTables;
     // The calls to a server elsewhere, or by UDP, cannot be seen, so one may just have come.
-    if (!this.#hasLooked && !rows.some(({ state }) => state === listening)) {
+    if (!this.#hasLooked && !isListening) {
       const { status } = await probePort(this.#host, this.#port);
       if (status === "passing") calls.add(nowMillis);
     }
@@ -103,7 +113,7 @@ export class PortWatch implements Disposable {
 
 /** Asks the kernel, since some servers log or count each connection that sends nothing. */
 async function isBound(port: number): Promise<boolean> {
-  for (const table of ["tcp", "tcp6", "udp", "udp6"])
+  for (const table of [...tcpTables, "udp", "udp6"])
     for await (const row of readTable(table)) {
       // The sockets that listen come first.
       if (table.startsWith("tcp") && row.state !== listening) break;
@@ -112,14 +122,30 @@ async function isBound(port: number): Promise<boolean> {
   return false;
 }
 
-/** Yields nothing where the table does not exist. */
-async function* readTable(name: string): AsyncGenerator<SocketRow> {
-  await using file = await open(`/proc/net/${name}`).catch(() => undefined);
-  for await (const line of file?.readLines() ?? []) {
+/**
+ * Yields the lines of a table; none where it does not exist. The kernel searches until it has
+ * filled a read, so the first reads are small, for a caller that needs only the first lines.
+ */
+async function* readLines(table: string): AsyncGenerator<string> {
+  await using file = await open(`/proc/net/${table}`).catch(() => undefined);
+  if (file === undefined) return;
+  let rest = "";
+  for (let size = firstReadBytes; ; size = Math.min(2 * size, maxReadBytes)) {
+    const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(size));
+    if (bytesRead === 0) return;
+    const lines = (rest + buffer.toString("latin1", 0, bytesRead)).split("\n");
+    rest = lines.pop() ?? "";
+    yield* lines;
+  }
+}
+
+async function* readTable(table: string): AsyncGenerator<SocketRow> {
+  for await (const line of readLines(table)) {
     const [, port = "", peerPort = "", state, timer, ticks = ""] =
       /: \w+:(\w+) \w+:(\w+) (\w+) \S+ (\w+):(\w+)/.exec(line) ?? [];
     if (state === undefined) continue;
     yield {
+      table,
       port: Number.parseInt(port, 16),
       peerPort: Number.parseInt(peerPort, 16),
       state,
