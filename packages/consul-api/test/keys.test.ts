@@ -10,7 +10,6 @@ import { until } from "../../../test/support/deadline.ts";
 import { startMemberInProcess } from "../../../test/support/member-in-process.ts";
 import { spanBelow } from "../src/acl/spans.ts";
 import { encodeEntry } from "../src/kv/kv-rows.ts";
-import { SessionLeases } from "../src/kv/session-leases.ts";
 import { readShared } from "../src/kv/shared-reads.ts";
 import { Snapshot } from "../src/kv/snapshot.ts";
 import { maxSilenceMillis, withPatience } from "../src/reads/patience.ts";
@@ -306,29 +305,6 @@ test("a list of names reads no value twice, and hides a key that has ended with 
   assert.deepEqual(await names(), ["named/b", "named/c"]);
   await put(`session/destroy/${id}`);
   assert.deepEqual(await names(), ["named/c"]);
-});
-
-test("leases of one turn share a grant and a renewal, and each has its own outcome", async (t) => {
-  const leases = new SessionLeases(root);
-  const call = { signal: new AbortController().signal, deadlineMillis: 60_000 };
-  await root.get("signed-in");
-  const { mock } = t.mock.method(root.wire.transport, "call");
-  const countCalls = (method: string): number =>
-    mock.calls.filter(({ arguments: [{ path }] }) => path.endsWith(method)).length;
-  const ttls = [600, 700, 800];
-
-  const ids = await Promise.all(ttls.map((ttl) => leases.grant(ttl, call)));
-  const granted = await Promise.all(ids.map((id) => root.lease.timeToLive(id)));
-  await root.lease.revoke(ids[1] ?? 0n);
-  const renewed = await Promise.all(ids.map((id) => leases.renew(id, call)));
-
-  assert.deepEqual(
-    granted.map(({ grantedTtlSeconds }) => grantedTtlSeconds),
-    ttls,
-  );
-  assert.deepEqual(renewed, [true, false, true]);
-  assert.deepEqual([countCalls("Grant"), countCalls("KeepAlive")], [1, 1]);
-  await Promise.all(ids.map((id) => root.lease.revoke(id)));
 });
 
 test("the end of a session spares a lease that other rows depend on", async () => {

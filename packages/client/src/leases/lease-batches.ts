@@ -1,7 +1,6 @@
 import { maxGrantedLeases, services } from "@quorate/api";
 import type { Client } from "../client.ts";
 import { ifStated } from "../identity/probe.ts";
-import type { CallOptions } from "../options.ts";
 
 /**
  * Grants leases with one call of `Catalog.Grant` if they are asked for at the same moment. None
@@ -21,33 +20,17 @@ export class LeaseBatches {
   /** @returns The id of a new lease. @throws What `LeaseClient.grant` throws. */
   async grant(ttlSeconds: number): Promise<bigint> {
     if (this.#ids === undefined || this.#ttls.length === maxGrantedLeases)
-      this.#ids = Promise.resolve((this.#ttls = [])).then((ttls) => {
-        this.#ids = undefined;
-        return this.#send(ttls);
-      });
+      this.#ids = Promise.resolve((this.#ttls = [])).then((ttls) => this.#send(ttls));
     const place = this.#ttls.push(ttlSeconds) - 1;
-    return await this.#orAlone((await this.#ids)[place], ttlSeconds);
-  }
-
-  /** Grants up to `maxGrantedLeases` at once. @returns Their ids, in order. */
-  async grantAll(ttls: readonly number[], call: CallOptions): Promise<readonly bigint[]> {
-    const ids = await this.#send(ttls, call);
-    return await Promise.all(ttls.map((ttl, place) => this.#orAlone(ids[place], ttl, call)));
-  }
-
-  async #orAlone(id: bigint | undefined, ttlSeconds: number, call?: CallOptions): Promise<bigint> {
-    return id || (await this.#client.lease.grant(ttlSeconds, call)).id;
+    return (await this.#ids)[place] || (await this.#client.lease.grant(ttlSeconds)).id;
   }
 
   /** @returns The ids of the leases. One that is missing or 0 needs a call of its own. */
-  async #send(ttls: readonly number[], options?: CallOptions): Promise<readonly bigint[]> {
+  async #send(ttls: readonly number[]): Promise<readonly bigint[]> {
+    this.#ids = undefined;
     if (ttls.length === 1 || !this.#isServed) return [];
     const { transport } = this.#client.wire;
-    const call = transport.unary(
-      services.catalog.grant,
-      { ttls },
-      { ...options, requireLeader: true },
-    );
+    const call = transport.unary(services.catalog.grant, { ttls }, { requireLeader: true });
     const response = await ifStated(call);
     this.#isServed = response !== undefined;
     return response?.lease ?? [];

@@ -12,7 +12,6 @@ import type { KeyRights } from "./key-rights.ts";
 import { decodeEntry, type KvRows } from "./kv-rows.ts";
 import { free } from "./orphans.ts";
 import type { Sessions, StoredSession } from "./sessions.ts";
-import { readShared } from "./shared-reads.ts";
 import { Snapshot } from "./snapshot.ts";
 
 /** What a sweeper works with. */
@@ -210,9 +209,6 @@ export class SessionSweeper {
     const access = rights.own;
     if (access?.hasHints !== true) return;
     const prefix = rows.keyOf("held", `${id}/`);
-    // Most sessions end without a key, and this read shares its call with others.
-    const first = await readShared(access.client, [{ prefix }], patience.call);
-    if (first.rows[0] === undefined) return;
     const snapshot = new Snapshot(access.client, patience);
     let hasHints = false;
     for await (const hints of snapshot.pages(spanBelow(prefix))) {

@@ -6,7 +6,14 @@
  * deputy mirrors all. Ids of 0.2.0 and of an import are random throughout, and lie beside the mark.
  */
 import { createHash } from "node:crypto";
-import { type CallOptions, EtcdError, type KeyValue, Mirror, toText } from "@quorate/client";
+import {
+  type CallOptions,
+  EtcdError,
+  type KeyValue,
+  LeaseLostError,
+  Mirror,
+  toText,
+} from "@quorate/client";
 import { HttpError } from "@quorate/http";
 import type { Random } from "@quorate/platform";
 import { type Catalog, catalogParts } from "@quorate/registry";
@@ -14,7 +21,6 @@ import { z } from "zod";
 import { type Span, spanBelow, spanOf } from "../acl/spans.ts";
 import type { Patience } from "../reads/patience.ts";
 import type { Holder, KvRows } from "./kv-rows.ts";
-import { SessionLeases } from "./session-leases.ts";
 import { readShared } from "./shared-reads.ts";
 import type { Snapshot } from "./snapshot.ts";
 
@@ -73,7 +79,6 @@ const stored: z.ZodType<Session> = z.object({
 export class Sessions {
   readonly #rows: KvRows;
   readonly #catalog: Catalog;
-  readonly #leases: SessionLeases;
   readonly #closed: AbortSignal;
   readonly #onReload: () => void;
   readonly #onChange: SessionListener;
@@ -87,7 +92,6 @@ export class Sessions {
   constructor({ rows, catalog, node, closed, onReload, onChange }: SessionsParts) {
     this.#rows = rows;
     this.#catalog = catalog;
-    this.#leases = new SessionLeases(catalog.client);
     this.#closed = closed;
     this.#onReload = onReload;
     this.#onChange = onChange;
@@ -190,7 +194,7 @@ export class Sessions {
     if (problem !== undefined) throw new HttpError(500, problem, { isFailure: false });
     // Twice the TTL as in Consul, on which clients count.
     const seconds = Math.ceil((2 * ttlMillis) / 1_000);
-    const lease = seconds === 0 ? 0n : await this.#leases.grant(seconds, call);
+    const lease = seconds === 0 ? 0n : (await client.lease.grant(seconds, call)).id;
     const start = startOf(session.node);
     const id = start + drawUuid(client.runtime.random).slice(start.length);
     if (session.node === this.#node) this.need("own");
@@ -209,8 +213,14 @@ export class Sessions {
   }
 
   /** @returns False if it has ended. */
-  async renew({ lease }: StoredSession, call: Patience["call"]): Promise<boolean> {
-    return lease === 0n || (await this.#leases.renew(lease, call));
+  async renew({ lease }: StoredSession, call: CallOptions): Promise<boolean> {
+    try {
+      if (lease !== 0n) await this.#catalog.client.lease.keepAliveOnce(lease, call);
+      return true;
+    } catch (error) {
+      if (error instanceof LeaseLostError) return false;
+      throw error;
+    }
   }
 
   /** Deletes a session's row and its lease. */
