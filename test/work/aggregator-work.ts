@@ -40,6 +40,25 @@ export async function countAggregator(programs: CountedPrograms): Promise<Record
   return { "a passed sample": passed, "a new sample": fresh, "a summed sample": summed };
 }
 
+/** Counts outputs that keep each series' samples until their window closes. */
+export async function countFeeders(programs: CountedPrograms): Promise<Record<string, Work>> {
+  const outputs = ["count_series", "rate_sum"];
+  const rules = [{ ...rule, interval: "2s", outputs, dropInputs: true }];
+  using aggregator = await startAggregator(programs, { rules }, ["--lateness=1s"]);
+  const scrape = async (): Promise<void> => {
+    for (let pod = 0; pod < 2; pod++)
+      await aggregator.write(encodeSamples(samplesOf("app", pod, programs.nowMillis)));
+    await programs.pass(intervalMillis);
+  };
+  await programs.pass(intervalMillis - (programs.nowMillis % intervalMillis) + 500);
+  for (let round = 0; round < 3; round++) await scrape();
+  aggregator.received.length = 0;
+  const work = await programs.count(2 * seriesPerPod, scrape);
+  const sent = aggregator.received.flatMap((body) => decodeSamples(uncompressSync(body) as Buffer));
+  assert.equal(sent.length, outputs.length * seriesPerPod, "results at the receiver");
+  return { "a sample of count_series and rate_sum": work };
+}
+
 /** Counters of 50 names. Every fifth pod has a label as long as cAdvisor's. */
 function samplesOf(prefix: string, pod: number, atMillis: number): Sample[] {
   return Array.from({ length: seriesPerPod }, (_, at) => ({

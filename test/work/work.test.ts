@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { countAdvice } from "./advice-work.ts";
 import { countAgent } from "./agent-work.ts";
-import { countAggregator } from "./aggregator-work.ts";
+import { countAggregator, countFeeders } from "./aggregator-work.ts";
 import { countAlone } from "./alone-work.ts";
 import { countCatalog } from "./catalog-work.ts";
 import { CountedPrograms, type Work } from "./counted-programs.ts";
@@ -28,6 +28,7 @@ test("no operation takes over 3 % more work than its count on file", { skip }, a
     countCatalog,
     countKeys,
     countAggregator,
+    countFeeders,
     countAlone,
     countInputs,
     countAdvice,
