@@ -90,7 +90,7 @@ function proxyAt(address: string, program: ChildProgram): Front {
 
 async function startTraefik({ member, agent }: Site, isPolling = false): Promise<Front> {
   const address = `127.0.0.1:${(await freePorts(1))[0]}`;
-  const recipe = blockOf("discovery.md", "consulCatalog:");
+  const recipe = blockOf("finding.md", "consulCatalog:");
   const settings = parse(recipe.replace("127.0.0.1:8500", new URL(agent.url).host));
   if (isPolling) delete settings.providers.consulCatalog.watch;
   const file = joinPath(member.directory, "traefik.yaml");
@@ -101,7 +101,7 @@ async function startTraefik({ member, agent }: Site, isPolling = false): Promise
 
 async function startHaproxy({ member, agent }: Site): Promise<Front> {
   const address = `127.0.0.1:${(await freePorts(1))[0]}`;
-  const recipe = blockOf("dns.md", "server-template");
+  const recipe = blockOf("finding.md", "server-template");
   const file = joinPath(member.directory, "haproxy.cfg");
   writeFileSync(file, recipe.replace(":8080", address).replace(":8600", `:${agent.dnsPort}`));
   return proxyAt(address, new ChildProgram("haproxy", ["-db", "-f", file]));
