@@ -1,5 +1,5 @@
 /**
- * The lists hold what deploy/manual/promises.md promises: the programs' flags, defaults, routes and
+ * The lists hold what deploy/manual/upgrading.md promises: the programs' flags, defaults, routes and
  * metrics, and the libraries' exports.
  */
 import assert from "node:assert/strict";
