@@ -66,7 +66,7 @@ async function play(): Promise<void> {
   for (const { version, reason } of await rules.history("default")) tell(`${version}: ${reason}`);
   say(`Another rule has summed carts_open all along. Does the panel ${panel} still say the same?`);
   await verify(`http://127.0.0.1:${scraperPort}`, storageUrl, aggregatorUrls, inForceMillis);
-  tell("To do this with your own dashboards, see deploy/manual/beside-production.md.");
+  tell("To do this with your own dashboards, see deploy/manual/first-saving.md.");
   say("Done: the shop, Prometheus and the aggregators have run all the time.");
 
   /** Waits until the storage has so many series that still get samples, and prints their rates. */

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Runs a receiver and an aggregator until Ctrl-C, or until one of them ends. See beside-production.md.
+# Runs a receiver and an aggregator until Ctrl-C, or until one of them ends. See first-saving.md.
 set -eu
 usage="expected a file of rules and the URL to listen on, such as rules.yaml http://spare:7206"
 rules=${1:?$usage} url=${2:?$usage}
