@@ -1,7 +1,4 @@
-/**
- * The README's tour. Its block with curl and dig is left to the interop suite, and
- * `programs.test.ts` makes the same calls.
- */
+/** The README's examples. The rest of the tour, in getting-started.md, is run by later tiers. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { testBlocks } from "../support/blocks.ts";
