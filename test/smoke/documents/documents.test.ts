@@ -1,6 +1,6 @@
 /** The files, sections and metrics that the documents name exist. */
 import assert from "node:assert/strict";
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { existsSync, globSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { describe, test } from "node:test";
 import { overflowLabel } from "@quorate/rules";
@@ -32,7 +32,9 @@ function toAnchor(heading: string): string {
 
 test("the manual's table of contents lists every page", () => {
   const contents = readFileSync(join(root, "deploy/manual/README.md"), "utf8");
-  const pages = readdirSync(join(root, "deploy/manual")).filter((name) => name !== "README.md");
+  const pages = globSync("**/*.*", { cwd: join(root, "deploy/manual") }).filter(
+    (name) => name !== "README.md",
+  );
   assert.deepEqual(
     pages.filter((name) => !contents.includes(`](${name})`)),
     [],
