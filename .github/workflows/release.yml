@@ -1,6 +1,6 @@
 name: release
 # Builds and tests what people install. For a tag, the files go into a draft, which the owner publishes,
-# and to the registries that the owner has set: see "Publishing" in CONTRIBUTING.md.
+# and to the registries that the owner has set: see "Publishing" in RELEASING.md.
 on:
   push:
     tags: ["v*"]

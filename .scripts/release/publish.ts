@@ -1,5 +1,5 @@
 // Pushes a release to the destinations that the environment names: see "Publishing" in
-// .github/CONTRIBUTING.md. Its arguments are the files of the npm packages, and of the image for
+// .github/RELEASING.md. Its arguments are the files of the npm packages, and of the image for
 // each architecture.
 import { spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
