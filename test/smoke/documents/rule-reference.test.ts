@@ -29,7 +29,7 @@ function samplesOf(lines: string, direction: "in" | "out"): readonly Given[] {
   });
 }
 
-for (const name of ["rules.md", "m3.md"]) {
+for (const name of ["rules.md", "migrating.md"]) {
   const page = read(`deploy/manual/${name}`);
   const examples = page.matchAll(/^```yaml\n([^`]*)```\n(?:\n```text samples\n([^`]*)```)?/gm);
   for (const { 1: rules = "", 2: lines, index } of examples)

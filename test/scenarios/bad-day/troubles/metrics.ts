@@ -64,7 +64,7 @@ const resigningLeader: Trouble = () => ({
   },
 });
 
-/** The steps of "Adding a replica" in deploy/manual/aggregator.md. */
+/** The steps of "A pair of replicas" in deploy/manual/aggregator.md. */
 const addedReplica: Trouble = (random, { aggregators }) => {
   const unfed = random.between(20, 45);
   const fed = random.between(5, 25);
