@@ -21,6 +21,7 @@ const rare = ["re2js", "yaml"];
 /** The pages that make up the package's README. */
 const pages = [
   "deploy/manual/node.md",
+  "deploy/manual/locks.md",
   "packages/client/README.md",
   "packages/recipes/README.md",
   "packages/registry/CLIENTS.md",
