@@ -115,7 +115,7 @@
 {{- end }}
 {{- $running := ternary dict (lookup "apps/v1" "StatefulSet" .Release.Namespace $store) (eq (include "quorate.isAlone" .) "true") }}
 {{- if and $running (not (include "quorate.hasMembers" $running)) }}
-{{- fail (printf "The stateful set %s belongs to another chart. To replace that etcd, first save a snapshot of it: see \"Replacing Bitnami's etcd\" in deploy/manual/kubernetes.md. Only if that chart stays installed, set fullnameOverride to run beside it" $store) }}
+{{- fail (printf "The stateful set %s belongs to another chart. To replace that etcd, first save a snapshot of it: see \"Replacing Bitnami's etcd\" in deploy/manual/migrating.md. Only if that chart stays installed, set fullnameOverride to run beside it" $store) }}
 {{- end }}
 {{- /* policy.yaml has the same two checks, for a chart that is only rendered, and for rollbacks. */}}
 {{- with $running.spec }}

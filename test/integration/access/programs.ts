@@ -172,7 +172,7 @@ export class Programs implements AsyncDisposable {
       name: "alice",
       perm: { permType: 2, key: all, rangeEnd: all },
     });
-    // No more than deploy/manual/tokens.md says that they need.
+    // No more than deploy/manual/access.md says that they need.
     const prefixes = { agent: "/quorate/", shop: "/quorate/catalog/services/shop/" };
     for (const [name, prefix] of Object.entries(prefixes)) {
       const key = toBytes(prefix);

@@ -1,4 +1,4 @@
-/** Walks the road of deploy/manual/production.md with the commands of that page, on one cluster. */
+/** Walks the road of deploy/manual/hosts.md with the commands of that page, on one cluster. */
 import assert from "node:assert/strict";
 import { X509Certificate } from "node:crypto";
 import { once } from "node:events";
@@ -25,7 +25,7 @@ import { decodeSamples } from "../../support/traffic/write-request.ts";
 import { root } from "../../support/documents.ts";
 import { Hosts, waitMillis } from "./hosts.ts";
 
-const page = readFileSync(join(root, "deploy/manual/production.md"), "utf8");
+const page = readFileSync(join(root, "deploy/manual/hosts.md"), "utf8");
 const blocks = new Map(
   [...page.matchAll(/^```\w+ road=([\w-]+)\n([^]*?)^```/gm)].map(([, name, text]) => [name, text]),
 );
@@ -365,8 +365,7 @@ test("members that lose their data and backups wait for a recovery", async () =>
 });
 
 test("an authority of OpenSSL signs with its key, or through the manual's command", async () => {
-  const reference = readFileSync(join(root, "deploy/manual/init.md"), "utf8");
-  const command = /^ *(sign-command: .*)/m.exec(reference)?.[1] ?? assert.fail("no sign-command");
+  const command = /^ *(sign-command: .*)/m.exec(page)?.[1] ?? assert.fail("no sign-command");
   for (const [type, signer] of inTurn([
     ["rsa:2048", "key: ca.key"],
     ["ed25519", "key: ca.key"],
@@ -380,6 +379,14 @@ test("an authority of OpenSSL signs with its key, or through the manual's comman
       openssl verify -CAfile ca.crt -purpose sslserver -verify_hostname one.example own/hosts/one/member/tls.crt
       openssl verify -CAfile ca.crt -purpose sslclient own/admin/tls.crt`);
   }
+});
+
+test("the list for discovery alone needs no receiver, and gives no aggregator", async () => {
+  const folders = await succeed(`cd "$(mktemp -d -p .)"
+    echo '${block("discovery")}' > cluster.yaml
+    quoratectl init cluster.yaml > /dev/null
+    cd cluster/hosts && echo one/*/ web1/*/`);
+  assert.equal(folders, "one/agent/ one/member/ web1/agent/\n");
 });
 
 test("every block of the road was run", () => assert.deepEqual([...notRun], []));

@@ -18,11 +18,15 @@ const operator = new Operator("helm", "parent", "shop-etcd");
 const credentials = { accessKey: "shop", secretKey: "for-backups" };
 const manual = readFileSync(join(chartDirectory, "../manual/kubernetes.md"), "utf8");
 
+function filledIn(text: string): string {
+  return text.replace("REGISTRY/", "").replace("BUCKET", "backups");
+}
+
 /** The manual's block of values that has this key. */
 function valuesWith(key: string) {
   const blocks = manual.match(/(?<=^```yaml\n)[^`]+/gm) ?? [];
   const text = blocks.find((block) => block.includes(key)) ?? assert.fail(`no block has ${key}`);
-  return parse(text.replace("REGISTRY/", "").replace("BUCKET", "backups"));
+  return parse(filledIn(text));
 }
 
 /** The application has the release's name, as in a chart from `helm create`. */
@@ -130,7 +134,7 @@ export async function embed(t: TestContext): Promise<void> {
   };
   /** Runs the manual's job once. @param image - Replaces that of rclone, which no node has. */
   const startJob = async (name: string, image?: string): Promise<void> => {
-    const job = valuesWith("CronJob");
+    const job = parse(filledIn(readFileSync(join(chartDirectory, "../backup-job.yaml"), "utf8")));
     const [copy] = job.spec.jobTemplate.spec.template.spec.containers;
     copy.image = image ?? copy.image;
     const text = JSON.stringify(job).replaceAll('"quorate-', '"shop-etcd-');

@@ -1,4 +1,4 @@
-/** The lines of the audit log. `deploy/manual/security.md` shows one. */
+/** The lines of the audit log. `deploy/manual/access.md` shows one. */
 import { type Key, keyToBytes } from "@quorate/mvcc";
 import { keyText } from "@quorate/platform";
 import type { KeyChange } from "@quorate/state-machine";

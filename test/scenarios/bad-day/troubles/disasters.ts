@@ -178,7 +178,7 @@ export const deletedPrefix: Trouble = () => ({
 });
 
 /**
- * The road of deploy/manual/init.md. Only a program that `install` restarts is excused, and only
+ * The road of deploy/manual/hosts.md. Only a program that `install` restarts is excused, and only
  * meanwhile.
  */
 export const lostFolder: Trouble = (random, { all }) => {

@@ -11,7 +11,7 @@ import { type AnyEntry, now } from "../journal.ts";
 import { currentRelease } from "../prepare.ts";
 import { ttlsSeconds } from "../witnesses/registry.ts";
 
-const manual = ["runbook", "init"].map((page) => {
+const manual = ["runbook", "hosts"].map((page) => {
   return readFileSync(new URL(`../../../../deploy/manual/${page}.md`, import.meta.url), "utf8");
 });
 
