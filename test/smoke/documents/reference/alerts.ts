@@ -1,3 +1,4 @@
+import assert from "node:assert/strict";
 import { parse } from "yaml";
 import { code, page, prose, read, table } from "./markdown.ts";
 
@@ -11,8 +12,13 @@ interface Rule {
 /** An annotation, with `INSTANCE` for `{{ $labels.instance }}` and `N` for the value. */
 function plain(annotation: string): string {
   const named = annotation
+    .replaceAll(/\{\{ with \$labels\.(\w+) \}\}(.*?)\{\{ \. \}\}/g, "$2{{ $$labels.$1 }}")
+    .replaceAll(/\{\{ if eq (\S+) ("\w+") \}\}/g, "If {{ $1 }} is $2: ")
+    .replaceAll("{{ else }}", " Otherwise: ")
+    .replaceAll("{{ end }}", "")
     .replaceAll(/\{\{ *\$labels\.(\w+) *\}\}/g, (_, label: string) => label.toUpperCase())
     .replaceAll(/\{\{[^}]*\$value[^}]*\}\}/g, "N");
+  assert.doesNotMatch(named, /\{\{/, "The reference cannot show this template");
   return prose(named);
 }
 

@@ -10,7 +10,9 @@ export function flagTable(lines: string): string {
     .map((line) => {
       const [, flag = "", help = "", fallback = ""] =
         /^ +(-.*?) {2,}(.*?)(?: \(default ([^\s()]+)\))?$/.exec(line) ?? assert.fail(line);
-      return [code(flag), code(fallback), prose(help)];
+      // Some defaults are no values, and the help describes them in words.
+      const [, meaning = help, words = ""] = /^(.*) \(default:? ([^()]+)\)$/.exec(help) ?? [];
+      return [code(flag), code(fallback) || prose(words), prose(meaning)];
     });
   return table(["flag", "default", "meaning"], rows);
 }

@@ -28,7 +28,7 @@ const purposes: readonly (readonly [RegExp, string])[] = [
   [/^\/version$/, "the version"],
   [/^\/debug\//, "figures for debugging"],
   [/^\/v3(beta)?\//, "etcd's API in JSON"],
-  [/^\/v2\//, "requests for version 2 of etcd's API"],
+  [/^\/v2\//, "version 2 of etcd's API, with `--enable-v2`"],
   [/^\/api\/v1\/(prom\/remote\/)?write$/, "samples by remote write"],
   [/\/v1\/metrics$/, "samples by OTLP"],
   [/^\/api\/v1\/json\/write$/, "samples in M3's JSON"],
@@ -53,7 +53,13 @@ function routeTable(routes: readonly Route[] = [], wanted: RegExp): string {
   const rows = [...byPurpose].flatMap(([purpose, group]) =>
     [...Map.groupBy(group, ({ path }) => path)].map(([path, same]) => {
       const methods = new Set(same.flatMap((each) => each.methods));
-      return [code(path), [...methods].join(", "), purpose];
+      // These take every method, and judge it themselves.
+      const usual = purpose.startsWith("samples")
+        ? "POST"
+        : /^\/v\d/.test(path)
+          ? "several"
+          : "GET";
+      return [code(path), methods.has("any") ? usual : [...methods].join(", "), purpose];
     }),
   );
   return table(["path", "methods", "subject"], rows);

@@ -52,7 +52,11 @@ class Declarations {
       const rows = (body?.members ?? []).flatMap((member) => {
         const signature = this.#text(member.start, member.end);
         const comment = this.#commentBefore(member.start);
-        if (/^(#|private |protected )/.test(signature) || comment.includes("@internal")) return [];
+        if (
+          /^(#|private |protected |override readonly name =)/.test(signature) ||
+          comment.includes("@internal")
+        )
+          return [];
         return [[code(signature), summaryOf(comment)]];
       });
       const signature = this.#text(node.start, body?.start ?? node.end).replace(/ ?[:=]$/, "");

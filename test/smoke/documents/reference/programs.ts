@@ -4,7 +4,7 @@ import { commandLine as aggregator } from "../../../../packages/aggregator/src/o
 import { commandLine as exporter } from "../../../../packages/exporter/src/standalone/exporter-options.ts";
 import { helpText as memberHelp } from "../../../../packages/server/src/config/flags.ts";
 import { flagTable } from "./help.ts";
-import { code, linkTo, page, prose, table } from "./markdown.ts";
+import { code, linkTo, page, prose, read, table } from "./markdown.ts";
 
 const services = [agent, aggregator, exporter];
 
@@ -40,7 +40,20 @@ export function programsPage(): string {
       prose(helpText().split("\n")[0] ?? ""),
       ...flagLists(helpText()).map(([, lines]) => flagTable(lines)),
     ]),
+    "## An application",
+    "The library's [`join`](library.md#joinoptions) reads these variables. `QUORATE_APP_ADDRESS` is the address to register. The others mean the same as the [flags of quoratectl](commands.md#global-flags) with those names.",
+    applicationVariables(),
   );
+}
+
+/** The variables that are promised to keep working. */
+function applicationVariables(): string {
+  const names = read("test/integration/compatibility/names.txt");
+  const [, list = ""] = /^variables of an application: (.*)/m.exec(names) ?? [];
+  return list
+    .split(" ")
+    .map((variable) => `- ${code(variable)}`)
+    .join("\n");
 }
 
 function prefixOf(program: string): string {
