@@ -28,7 +28,7 @@ const purposes: readonly (readonly [RegExp, string])[] = [
   [/^\/version$/, "the version"],
   [/^\/debug\//, "figures for debugging"],
   [/^\/v3(beta)?\//, "etcd's API in JSON"],
-  [/^\/v2\//, "version 2 of etcd's API, with `--enable-v2`"],
+  [/^\/v2\//, "version 2 of etcd's API, unless `--enable-v2=false`"],
   [/^\/api\/v1\/(prom\/remote\/)?write$/, "samples by remote write"],
   [/\/v1\/metrics$/, "samples by OTLP"],
   [/^\/api\/v1\/json\/write$/, "samples in M3's JSON"],
