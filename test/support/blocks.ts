@@ -10,7 +10,10 @@
  * - `sh runbook` is left to integration/runbook.test.ts; `on=NAME` names its host.
  * - `sh road=NAME` is left to interop/production.test.ts.
  * - `text output` is what the block before it prints; a line `...` stands for any lines.
- * - `json` and `yaml` are parsed; other languages are only shown.
+ * - `json` and `yaml` are parsed.
+ * - `text samples` is played by rule-reference.test.ts, and `text shown` is a diagram or a sample.
+ * - `run-by=PATH` is read from its page and run by the file at PATH.
+ * - `untested=why-not` gives the reason why nothing runs a block.
  *
  * A block that names 127.0.0.1:2379 or imports `join`, or runs quoratectl talks to a member started
  * for its README. The port of every other `127.0.0.1:PORT` becomes a free one, the same throughout
@@ -19,7 +22,7 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { connect } from "node:net";
 import { tmpdir } from "node:os";
@@ -52,7 +55,11 @@ interface Block {
  */
 export function testBlocks(path: string, markdown: string, isInterop: boolean): void {
   const blocks = parseBlocks(markdown).filter(
-    ({ attributes }) => !attributes.has("runbook") && !attributes.has("road"),
+    ({ language, attributes }) =>
+      !attributes.has("runbook") &&
+      !attributes.has("road") &&
+      // Data are parsed even if nothing runs them.
+      !(["sh", "ts"].includes(language) && attributes.has("untested")),
   );
   const chosen = blocks.filter(({ attributes }) => attributes.has("needs") === isInterop);
   if (chosen.length === 0) return;
@@ -76,6 +83,20 @@ export function blockOf(path: string, language: string): string {
   const blocks = parseBlocks(readFileSync(join(root, path), "utf8"));
   const block = blocks.find((each) => each.language === language);
   return block?.text ?? assert.fail(`${path} has no block of ${language}`);
+}
+
+/** The first lines of the blocks that no test runs, and that do not say why. */
+export function unexplainedBlocks(markdown: string): readonly number[] {
+  const reasons = ["tested-by", "runbook", "road", "output", "samples", "shown"];
+  const isExplained = ({ language, attributes }: Block): boolean => {
+    const runBy = attributes.get("run-by");
+    if (runBy !== undefined) return runBy !== "" && existsSync(join(root, runBy));
+    if (attributes.get("untested") || reasons.some((name) => attributes.has(name))) return true;
+    return ["ts", "sh", "json", "yaml"].includes(language);
+  };
+  return parseBlocks(markdown)
+    .filter((block) => !isExplained(block))
+    .map(({ line }) => line);
 }
 
 function parseBlocks(markdown: string): readonly Block[] {
