@@ -36,7 +36,7 @@ export const aggregatorCatalogue = {
   },
   quorate_aggregator_series: {
     type: "gauge",
-    help: "Input series that rules aggregate. Other series use no memory, and do not count against --max-series.",
+    help: "Input series that rules aggregate. Other series do not count against --max-series.",
   },
   quorate_aggregator_rule_input_series: {
     type: "gauge",
