@@ -1,6 +1,7 @@
 #!/bin/bash
 # Makes the programs of the interop suite available: etcd's own tools, the Python clients, h2load,
-# curl, dig, Prometheus, tinyproxy, botocore, oauthlib, Chromium and systemd's checker; also the linters of shell and Go.
+# curl, dig, Prometheus, VictoriaMetrics, tinyproxy, botocore, oauthlib, Chromium and the checker of
+# systemd; also the linters of shell and Go.
 # Debian and Ubuntu only; does nothing when all of them are present.
 set -euo pipefail
 
@@ -11,6 +12,7 @@ command -v h2load >/dev/null || missing+=(nghttp2-client)
 command -v curl >/dev/null || missing+=(curl)
 command -v dig >/dev/null || missing+=(bind9-dnsutils)
 command -v promtool >/dev/null || missing+=(prometheus)
+command -v victoria-metrics >/dev/null || missing+=(victoria-metrics)
 command -v tinyproxy >/dev/null || missing+=(tinyproxy-bin)
 command -v chromium >/dev/null || command -v google-chrome >/dev/null || missing+=(chromium)
 command -v systemd-analyze >/dev/null || missing+=(systemd)
