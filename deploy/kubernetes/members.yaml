@@ -1,4 +1,4 @@
-# The output of deploy/helm (1d6781a7a424); test/README.md says how to renew it.
+# The output of deploy/helm (95f3d96a1bf6); test/README.md says how to renew it.
 ---
 # Source: quorate/templates/members.yaml
 apiVersion: policy/v1
