@@ -35,8 +35,11 @@ export class Receiver {
       request.toArray().then(
         (chunks) => {
           const before = this.samples;
-          if (chunks.length > 0) this.#count(uncompressSync(Buffer.concat(chunks)) as Buffer);
-          if (takesVersion2 && request.headers["content-type"]?.includes("write.v2"))
+          const isVersion2 = request.headers["content-type"]?.includes("write.v2") === true;
+          // A receiver of 1.0 finds no series in the request with which an aggregator tries 2.0.
+          if (chunks.length > 0 && (takesVersion2 || !isVersion2))
+            this.#count(uncompressSync(Buffer.concat(chunks)) as Buffer);
+          if (takesVersion2 && isVersion2)
             response.setHeader("X-Prometheus-Remote-Write-Samples-Written", this.samples - before);
           response.writeHead(204, headers).end();
         },
