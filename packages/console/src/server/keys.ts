@@ -8,6 +8,7 @@ import type { KeyEntry, KeyHistory, KeyList, KeyVersion } from "../api.ts";
 import { type Endpoints, type Query, searchOf, wholeNumber } from "./endpoint.ts";
 import { leaseView } from "./queues.ts";
 import {
+  covers,
   keyAfter,
   rangeOf,
   readableParts,
@@ -85,7 +86,7 @@ interface Found {
 
 /**
  * Yields the keys and folders directly below a prefix. The keys inside a folder are counted and
- * then skipped.
+ * then skipped. The store counts them only if the page does not hold them all.
  */
 async function* children(
   client: Client,
@@ -97,14 +98,20 @@ async function* children(
     const [part] = readableParts(spanBelow(prefix, from), spans);
     if (part === undefined) return;
     const { kvs, more } = await client.range(rangeOf(part), { limit: maxEntries, keysOnly: true });
-    for (const kv of kvs) {
+    const last = more ? kvs.at(-1) : undefined;
+    const page = last === undefined ? part : { ...part, end: keyAfter(last.key) };
+    for (const [index, kv] of kvs.entries()) {
       if (from === undefined || from.compare(kv.key) > 0) continue;
       const end = kv.key.indexOf(slash, prefix.length) + 1;
       const folder = Buffer.from(kv.key.subarray(0, end));
-      from = end === 0 ? keyAfter(kv.key) : spanBelow(folder).end;
+      const after = end === 0 ? keyAfter(kv.key) : spanBelow(folder).end;
+      from = after;
       if (end === 0) yield { key: kv.key, entry: entryOf(kv) };
       else {
-        const count = await countOf(client, readableParts(spanBelow(folder), spans));
+        const next = kvs.findIndex(({ key }) => after !== undefined && after.compare(key) <= 0);
+        const count = covers(page, spanBelow(folder))
+          ? (next < 0 ? kvs.length : next) - index
+          : await countOf(client, readableParts(spanBelow(folder), spans));
         yield { key: folder, entry: { key: keyText(folder), count } };
       }
     }

@@ -91,9 +91,14 @@ export async function readableSpans(
 
 /** Whether the user may write all keys with a prefix. */
 export async function mayWrite(visitor: Visitor, prefix: string): Promise<boolean> {
-  const { begin, end } = spanBelow(Buffer.from(prefix));
+  const wanted = spanBelow(Buffer.from(prefix));
   const spans = await readableSpans(visitor, PermissionType.WRITE);
-  return spans?.some((span) => span.begin.compare(begin) <= 0 && !isBefore(span.end, end)) ?? true;
+  return spans?.some((span) => covers(span, wanted)) ?? true;
+}
+
+/** Whether `outer` holds all keys of `inner`. */
+export function covers(outer: Span, inner: Span): boolean {
+  return outer.begin.compare(inner.begin) <= 0 && !isBefore(outer.end, inner.end);
 }
 
 /** The range of the keys with a prefix, starting at `from`. */

@@ -56,7 +56,9 @@ describe("a slow store", { concurrency: 2 }, () => {
       ...memberTimeLimits,
       runtime: { createChannel },
     });
-    for (const key of ["a/1", "b/1"]) await client.put(key, "");
+    // Each folder has more keys than a page, so that it takes calls of its own.
+    const keys = Array.from({ length: 202 }, (_, at) => `${at < 101 ? "a" : "b"}/${at}`);
+    await Promise.all(keys.map((key) => client.put(key, "")));
     const tls = () => Promise.resolve(undefined);
     const guard = { allowedHosts: ["*"], corsOrigins: [] };
     const options = {
@@ -73,6 +75,13 @@ describe("a slow store", { concurrency: 2 }, () => {
       await fetch(`${server.url}/console/api/keys`)
     ).json()) as KeyList;
     assert.deepEqual([entries.map(({ key }) => key), next], [["a/", "b/"], undefined]);
+    // Folders that fit into one page take one call together.
+    for (const key of ["c/a/1", "c/a/2", "c/b/1"]) await client.put(key, "");
+    ranges = 0;
+    const small = (await (
+      await fetch(`${server.url}/console/api/keys?prefix=c/`)
+    ).json()) as KeyList;
+    assert.deepEqual([small.entries.map(({ count }) => count), ranges], [[2, 1], 1]);
   });
 });
 
