@@ -1,8 +1,11 @@
 /** Each format in which samples reach the aggregator. One rule sums them. */
+import { createSocket } from "node:dgram";
 import { once } from "node:events";
+import { readFile } from "node:fs/promises";
 import { connect as connectHttp2 } from "node:http2";
 import { connect } from "node:net";
 import assert from "node:assert/strict";
+import { setTimeout as pause } from "node:timers/promises";
 import { zstdCompressSync } from "node:zlib";
 import { compressSync, uncompressSync } from "snappy";
 import { freePorts } from "../../support/free-port.ts";
@@ -24,6 +27,9 @@ type Sender = (request: number, scrape: number) => Promise<unknown>;
 
 /** On 127.0.0.1, a free port is reserved by a UDP socket. */
 const statsdHost = "127.0.0.2";
+/** The usual limit of StatsD's clients, which fits a frame of Ethernet. */
+const datagramBytes = 1_432;
+const burstDatagrams = 64;
 
 async function start(setting: Setting, stack: AsyncDisposableStack, hasTls = false) {
   const [statsdPort = 0, grpcPort = 0] = await freePorts(2);
@@ -75,13 +81,50 @@ function otlpByGrpc({ stack, grpcPort, load }: Inputs): Sender {
   };
 }
 
+/** Each transport has its own series, which no other row has fed. */
+function statsdBodies({ requests }: SeriesLoad, transport: string): Uint8Array[] {
+  const own = new SeriesLoad(`${summed}_by_statsd_${transport}`, requests * requestSeries);
+  return times(requests, (request) => own.statsd(request));
+}
+
 function statsd({ stack, statsdPort, load }: Inputs): Sender {
   const socket = stack.adopt(connect(statsdPort, statsdHost), (own) => void own.destroy());
   socket.on("error", () => undefined);
-  // StatsD must not feed the series that remote write has fed.
-  const own = new SeriesLoad(`${summed}_by_statsd`, load.requests * requestSeries);
-  const bodies = times(own.requests, (request) => own.statsd(request));
+  const bodies = statsdBodies(load, "tcp");
   return (request) => new Promise((resolve) => socket.write(bodies[request] ?? "", resolve));
+}
+
+/** Sends bursts that fit Linux's default receive buffer, each when the last has been read. */
+function statsdByUdp({ stack, statsdPort, load }: Inputs): Sender {
+  const socket = stack.use(createSocket("udp4"));
+  const send = (datagram: Uint8Array) =>
+    new Promise((resolve) => socket.send(datagram, statsdPort, statsdHost, resolve));
+  const requests = statsdBodies(load, "udp").map((body) => [...datagramsOf(body)]);
+  return async (request) => {
+    const datagrams = requests[request] ?? [];
+    for (let at = 0; at < datagrams.length; at += burstDatagrams) {
+      await Promise.all(datagrams.slice(at, at + burstDatagrams).map(send));
+      while (await hasUnreadDatagrams(statsdPort)) await pause(1);
+    }
+  };
+}
+
+/** Packs whole lines into datagrams, as StatsD's clients do. */
+function* datagramsOf(lines: Uint8Array): Generator<Uint8Array> {
+  for (let begin = 0, end = 0; begin < lines.length; begin = end) {
+    end = lines.lastIndexOf(0x0a, begin + datagramBytes - 1) + 1;
+    assert.ok(end > begin, "a line is longer than a datagram");
+    yield lines.subarray(begin, end);
+  }
+}
+
+/** Asks the kernel, since a question to the aggregator would count as its work. */
+async function hasUnreadDatagrams(port: number): Promise<boolean> {
+  const host = Buffer.from(statsdHost.split(".").map(Number)).readUInt32LE();
+  const address = `${host.toString(16).padStart(8, "0")}:${port.toString(16).padStart(4, "0")}`;
+  const table = await readFile("/proc/net/udp", "latin1");
+  const unread = new RegExp(`: ${address} \\S+ \\S+ \\w+:(\\w+)`, "i").exec(table)?.[1];
+  return Number.parseInt(unread ?? "0", 16) > 0;
 }
 
 /** @param theirs - What the peer gets, if it lacks the format. */
@@ -151,6 +194,7 @@ const rows = [
   row({ name: "input-otlp-protobuf" }, otlp),
   row({ name: "input-otlp-grpc", beside: "vmagent, OTLP by HTTP" }, otlpByGrpc, otlp),
   row({ name: "input-statsd", beside: besideVersion1 }, statsd, version1),
+  row({ name: "input-statsd-udp", beside: besideVersion1 }, statsdByUdp, version1),
   m3Json,
 ];
 
