@@ -127,16 +127,21 @@ async function hasUnreadDatagrams(port: number): Promise<boolean> {
   return Number.parseInt(unread ?? "0", 16) > 0;
 }
 
+/** Checks that the samples from now on are summed, and do not just pass through. */
+function checkOfRule({ receivers }: Inputs): (samples: number) => Promise<void> {
+  const sent = (): number => receivers[0]?.samples ?? 0;
+  const sentBefore = sent();
+  return async (samples) => assert.ok(sent() - sentBefore < samples / 2, "no rule took them");
+}
+
 /** @param theirs - What the peer gets, if it lacks the format. */
 function row(heading: Omit<Heading, "unit">, ours: (to: Inputs) => Sender, theirs = ours) {
   const work: Row<Inputs>["work"] = async (inputs, setting) => {
     const sender = (setting.isOurs ? ours : theirs)(inputs);
     const { requests } = inputs.load;
     const before = await inputs.aggregated();
-    const sent = (): number => inputs.receivers[0]?.samples ?? 0;
-    const sentBefore = sent();
     return {
-      check: async (samples) => assert.ok(sent() - sentBefore < samples / 2, "no rule took them"),
+      check: checkOfRule(inputs),
       step: (at) => sender(at % requests, Math.floor(at / requests)).then(() => requestSeries),
       settle: (samples) => inputs.untilAggregated(before + samples),
       steps: requestSteps(setting),
@@ -148,18 +153,22 @@ function row(heading: Omit<Heading, "unit">, ours: (to: Inputs) => Sender, their
 /** M3's JSON has one sample in a request. The peer gets as many requests of remote write. */
 const m3Json: Row<Inputs> = {
   ...{ name: "input-m3-json", unit: "sample", beside: "vmagent, one sample in a request" },
-  work: async ({ url, write, load, aggregated, untilAggregated }, { isOurs }) => {
+  work: async (inputs, { isOurs }) => {
+    const { url, write, load, aggregated, untilAggregated } = inputs;
+    // The format has no types, so only the suffix tells that this is a counter.
+    const name = `${summed}_by_json_total`;
     const series = times(load.requests, (request) => load.labelsOf(request)).flat();
     const before = await aggregated();
     return {
       ...calls((value) => {
-        const labels = { ...series[value % series.length], __name__: `${summed}_by_json` };
+        const labels = { ...series[value % series.length], __name__: name };
         const atMillis = Date.now();
         if (!isOurs)
           return write(compressSync(Buffer.from(encodeSamples([{ labels, atMillis, value }]))));
         const sample = { tags: labels, timestamp: String(atMillis / 1_000), value };
         return deliver(`${url}/api/v1/json/write`, Buffer.from(JSON.stringify(sample)), {});
       }),
+      check: checkOfRule(inputs),
       settle: (samples) => untilAggregated(before + samples),
     };
   },
