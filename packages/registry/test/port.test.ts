@@ -64,10 +64,8 @@ test("once PortWatch has found the server, it reads only the table that has it",
   await using server = createServer().listen(0, "127.0.0.1");
   await once(server, "listening");
   const calls = new Calls(clock.monotonicMillis());
-  const { port } = server.address() as AddressInfo;
-  using watch = new PortWatch(host, port, clock);
+  using watch = new PortWatch(host, (server.address() as AddressInfo).port, clock);
   await watch.look(calls);
-  await once(connect(port, "127.0.0.1").end(), "close");
   const open = t.mock.method(files, "open");
   syncBuiltinESMExports();
   await watch.look(calls);
@@ -75,36 +73,4 @@ test("once PortWatch has found the server, it reads only the table that has it",
   open.mock.restore();
   syncBuiltinESMExports();
   assert.deepEqual(paths, ["/proc/net/tcp"]);
-});
-
-test("PortWatch lists a table again only after a new connection, or while one is open", async (t) => {
-  await using server = createServer().listen(0, "127.0.0.1");
-  await once(server, "listening");
-  const { port } = server.address() as AddressInfo;
-  // A connection from before the watch is not known to be this process's own.
-  const socket = connect(port, "127.0.0.1").resume();
-  using _ = { [Symbol.dispose]: () => void socket.destroy() };
-  const [served] = await once(server, "connection");
-  let accepted = 1;
-  const counters = async () => `Tcp: ActiveOpens PassiveOpens\nTcp: 7 ${accepted}\n`;
-  t.mock.method(files, "readFile", counters);
-  const open = t.mock.method(files, "open");
-  syncBuiltinESMExports();
-  t.after(() => {
-    t.mock.restoreAll();
-    syncBuiltinESMExports();
-  });
-  using watch = new PortWatch(host, port, clock);
-  const isListed = async (): Promise<boolean> => {
-    open.mock.resetCalls();
-    await watch.look(new Calls(0));
-    return open.mock.callCount() > 0;
-  };
-  assert.deepEqual([await isListed(), await isListed()], [true, true]);
-  await once(served.resume().end(), "close");
-  assert.deepEqual([await isListed(), await isListed()], [true, false]);
-  accepted = 2;
-  assert.deepEqual([await isListed(), await isListed()], [true, false]);
-  accepted = 0;
-  assert.deepEqual([await isListed(), await isListed()], [true, true]);
 });

@@ -1,7 +1,7 @@
 /** What can be known about a server of which we have only the port, from Linux' tables of sockets. */
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { once } from "node:events";
-import { open, readFile } from "node:fs/promises";
+import { open } from "node:fs/promises";
 import { connect, Socket } from "node:net";
 import { type Clock, codeOf } from "@quorate/platform";
 import type { ProbeResult } from "../probes/probe-result.ts";
@@ -14,7 +14,6 @@ interface SocketRow {
   readonly port: number;
   readonly peerPort: number;
   readonly state: string;
-  readonly isClosed: boolean;
   /** The time since the connection was closed; 0 while it is open. */
   readonly closedMillis: number;
 }
@@ -68,8 +67,6 @@ export class PortWatch implements Disposable {
   /** To list a table, the kernel walks all its buckets, which takes milliseconds however empty. */
   #tables: readonly string[] = tcpTables;
   #hasLooked = false;
-  /** The kernel's count of accepted connections at the last listing, if that had no open call. */
-  #acceptedWhenIdle: number | undefined;
 
   constructor(host: string, port: number, clock: Clock) {
     this.#host = host;
@@ -80,8 +77,6 @@ export class PortWatch implements Disposable {
 
   /** Adds the calls that the kernel knows of. */
   async look(calls: Calls): Promise<void> {
-    const accepted = await countAccepted();
-    if (accepted !== undefined && accepted === this.#acceptedWhenIdle) return;
     const rows: SocketRow[] = [];
     for (const table of this.#tables)
       for await (const row of readTable(table)) if (row.port === this.#port) rows.push(row);
@@ -98,7 +93,6 @@ export class PortWatch implements Disposable {
     const isOwn = ({ peerPort }: SocketRow): boolean =>
       nowMillis - (this.#ownPorts.get(peerPort) ?? -Infinity) < 2 * timeWaitMillis;
     const found = rows.filter((row) => row.state !== listening && !isOwn(row));
-    this.#acceptedWhenIdle = found.every(({ isClosed }) => isClosed) ? accepted : undefined;
     for (const { closedMillis } of found.toSorted((a, b) => b.closedMillis - a.closedMillis))
       calls.add(nowMillis - closedMillis);
   }
@@ -115,13 +109,6 @@ export class PortWatch implements Disposable {
         this.#ownPorts.set(socket.localPort ?? 0, this.#clock.monotonicMillis());
     });
   };
-}
-
-/** The TCP connections that all ports have accepted so far; undefined if they are not counted. */
-async function countAccepted(): Promise<number | undefined> {
-  const text = await readFile("/proc/net/snmp", "latin1").catch(() => "");
-  const [names = [], values = []] = (text.match(/^Tcp:.*/gm) ?? []).map((line) => line.split(" "));
-  return Number(values[names.indexOf("PassiveOpens")]) || undefined;
 }
 
 /** Asks the kernel, since some servers log or count each connection that sends nothing. */
@@ -162,7 +149,6 @@ async function* readTable(table: string): AsyncGenerator<SocketRow> {
       port: Number.parseInt(port, 16),
       peerPort: Number.parseInt(peerPort, 16),
       state,
-      isClosed: timer === timeWaitTimer,
       closedMillis: timer === timeWaitTimer ? timeWaitMillis - 10 * Number.parseInt(ticks, 16) : 0,
     };
   }
