@@ -4,7 +4,7 @@
  */
 import { SeededRandom } from "../../support/sim/index.ts";
 import type { Input } from "@quorate/samples";
-import { encodeSamples, type Sample } from "../../support/traffic/write-request.ts";
+import { encodeMetadata, encodeSamples, type Sample } from "../../support/traffic/write-request.ts";
 import { daySeconds, isIn, type Job, type Slot } from "./plan.ts";
 
 export interface Request {
@@ -20,6 +20,11 @@ const series: readonly Sample["labels"][] = [
   { __name__: "requests_total", code: "500" },
   { __name__: "queue_length" },
 ];
+/** Prometheus sends the types once a minute. Without them, the gauge would pass through. */
+const metadata = {
+  format: "prometheus-1",
+  bytes: encodeMetadata({ requests_total: "counter", queue_length: "gauge" }),
+} as const;
 /** A value for each of {@link series}. */
 type Values = [number, number, number];
 
@@ -91,13 +96,17 @@ export class Traffic {
     const trouble = isIn(slot?.trouble, second) ? slot?.trouble : undefined;
     const down = trouble?.kind.endsWith("restart") === true ? trouble.sender : undefined;
     if (down !== undefined) this.#starts[down] = second;
+    const isOtlp = path.includes("collector") || path === "deltas";
+    if (!isOtlp && second % 60 === 59)
+      for (let sender = 0; sender < senders; sender++)
+        if (sender !== down) this.#send(sender, second, metadata, []);
     for (const pod of this.#pods) {
       const lives = pod.born <= second && second < pod.ends;
       if (lives)
         this.#serve(pod, second, isIn(slot?.incident, second) ? slot?.incident : undefined);
       for (const [turn, phase] of pod.phases.entries()) {
         if (second % scrapeSeconds !== phase || (turn > 0 && path !== "HA pair")) continue;
-        if (path.includes("collector") || path === "deltas") {
+        if (isOtlp) {
           const drawn = this.#random.nextInt(senders);
           const sender = drawn === down ? (drawn + 1) % senders : drawn;
           if (lives && sender !== down) this.#export(pod, sender, second);
