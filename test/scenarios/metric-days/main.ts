@@ -9,6 +9,9 @@ import { playAndJudge, takesCompanions } from "./day.ts";
 import { type Finding, kinds } from "./judge.ts";
 import { drawJobs, drawReceiver, type Receiver } from "./plan.ts";
 
+/** The rates of deploy/manual/benchmarks.md, with room for the chance in 300 days. */
+const sharesMax = { missed: 0.0025, false: 0.035, falseWithCompanions: 0.01 };
+
 const { values: flags } = parseArgs({
   options: {
     seed: { type: "string", default: String(randomInt(1, 1_000_000)) },
@@ -89,9 +92,11 @@ for (const hasCompanions of [true, false]) {
   console.log(
     `${hasCompanions ? "With" : "Without"} companions, ${missed} of ${incident} incidents were missed, and ${alone} of ${both + alone} alerts fired on the results alone.`,
   );
-  if (missed > 0 || (hasCompanions && alone > 0.01 * (both + alone))) process.exitCode = 1;
+  if (hasCompanions && alone > sharesMax.falseWithCompanions * (both + alone)) process.exitCode = 1;
 }
-const { inflated = 0 } = count(all);
+const { incident = 0, missed = 0, both = 0, "results only": alone = 0, inflated = 0 } = count(all);
+if (missed > sharesMax.missed * incident || alone > sharesMax.false * (both + alone))
+  process.exitCode = 1;
 console.log(
   `From seed ${flags.seed}: ${stored.companions} of ${stored.series} series were companions, ${inflated} panels were inflated, and ${faultyDays} days stored wrong results.`,
 );
