@@ -22,7 +22,11 @@ export type Saved = Pick<
   readonly hasCommand?: boolean;
 };
 
-const namePattern = /^(\d{4}-\d\d-\d\d)T(\d\d-\d\d-\d\d)Z\.db(\.part|\.pending)?$/;
+/** Follows the name of a new backup on its record, until that replaces `.NAME.last`. */
+export const recordSuffix = ".last";
+
+const namePattern =
+  /^(\d{4}-\d\d-\d\d)T(\d\d-\d\d-\d\d)Z\.db(\.part|\.pending|\.last|\.last\.tmp)?$/;
 const timeLength = "-2026-12-20T03-00-00Z.db".length;
 
 /** `2026-12-20T03-00-00Z`: no file system objects to it. */
@@ -82,7 +86,10 @@ async function findNewestOf(
   const files = await listBackupFiles(fileSystem, directory, name);
   const newest = files.findLast(({ suffix }) => suffix === "");
   if (newest === undefined) return undefined;
-  const { hasCommand: _, ...saved } = (await readLast(fileSystem, directory, name)) ?? {};
+  const record =
+    (await readRecord(fileSystem, newest.path + recordSuffix)) ??
+    (await readLast(fileSystem, directory, name));
+  const { hasCommand: _, ...saved } = record ?? {};
   const { file, atMillis } = newest;
   return { file, atMillis, clusterId: "", revision: 0, appliedIndex: 0, ...saved };
 }
@@ -97,20 +104,30 @@ export async function setAsideIfDamaged(
   if (!(error instanceof Error && error.cause instanceof BoltError)) return;
   await fileSystem.rename(path, `${path}.damaged`);
   const last = await readLast(fileSystem, dirname(path), name);
-  if (last !== undefined)
-    await writeLast(fileSystem, dirname(path), name, { ...last, revision: 0, appliedIndex: 0 });
+  const emptied = last && { ...last, revision: 0, appliedIndex: 0 };
+  if (emptied) await writeRecord(fileSystem, pathOfLast(dirname(path), name), emptied);
 }
 
-/**
- * Reads `.NAME.last`. Releases up to 0.2.0 recorded no index, and 0.3.0 neither URLs nor the
- * member.
- */
-export async function readLast(
+/** The path of `.NAME.last`. */
+export function pathOfLast(directory: string, name: string): string {
+  return join(directory, `.${name}.last`);
+}
+
+/** Reads `.NAME.last`. */
+export function readLast(
   fileSystem: FileSystem,
   directory: string,
   name: string,
 ): Promise<Saved | undefined> {
-  const text = await readText(fileSystem, join(directory, `.${name}.last`));
+  return readRecord(fileSystem, pathOfLast(directory, name));
+}
+
+/**
+ * Reads what a backup holds. Releases up to 0.2.0 recorded no index, and 0.3.0 neither URLs nor the
+ * member.
+ */
+export async function readRecord(fileSystem: FileSystem, path: string): Promise<Saved | undefined> {
+  const text = await readText(fileSystem, path);
   if (text === undefined) return undefined;
   const [clusterId = "", revision, index, ...pairs] = text.trim().split(" ");
   const urls = pairs.flatMap((pair) => {
@@ -128,11 +145,10 @@ export async function readLast(
   };
 }
 
-/** Replaces `.NAME.last`. */
-export function writeLast(
+/** Records what a backup holds. */
+export function writeRecord(
   fileSystem: FileSystem,
-  directory: string,
-  name: string,
+  path: string,
   { clusterId, revision, appliedIndex, urls = [], memberId, history = "", hasCommand }: Saved,
 ): Promise<void> {
   const member = memberId
@@ -141,5 +157,5 @@ export function writeLast(
   const pairs = urls.map((pair) => pair.join());
   const command = hasCommand === true ? ["command"] : [];
   const text = [clusterId, revision, appliedIndex, ...pairs, ...member, ...command].join(" ");
-  return replaceFile(fileSystem, join(directory, `.${name}.last`), text);
+  return replaceFile(fileSystem, path, text);
 }

@@ -13,7 +13,8 @@
  *
  * `.one.last` has the cluster, the revision and the members' URLs of the last backup. If the
  * member's data do not continue that backup, as after all disks were lost, the earlier backups are
- * moved aside and never deleted.
+ * moved aside and never deleted. That record is written beside a backup before the backup gets its
+ * name, and then renamed, so a power cut leaves no backup of which nothing is known.
  */
 import { stat } from "node:fs/promises";
 import { basename, join } from "node:path";
@@ -39,9 +40,12 @@ import {
   type BackupFile,
   listBackupFiles,
   nameOfTime,
+  pathOfLast,
   readLast,
+  readRecord,
+  recordSuffix,
   type Saved,
-  writeLast,
+  writeRecord,
 } from "./backup-files.ts";
 import { streamEtcdSnapshot, writeAt, type SnapshotSource } from "./etcd-database.ts";
 
@@ -153,6 +157,7 @@ export class ScheduledBackups {
     const { directory, intervalMillis, count } = this.#options;
     const { clock, fileSystem, logger, meter } = this.#runtime;
     await fileSystem.makeDirectory(directory);
+    await this.#adoptInterrupted();
     const finished = await this.#tidy();
     const now = clock.wallMillis();
     const earlier = finished.filter(({ atMillis }) => atMillis <= now);
@@ -173,10 +178,11 @@ export class ScheduledBackups {
     if (last !== undefined && now < last.atMillis + 1_000) return last.atMillis + 1_000 - now;
     for (const { path } of finished.slice(earlier.length))
       logger.warn("a backup is dated in the future; check the clock, or delete the file", { path });
-    const saved = await this.#save(join(directory, `${this.#name}-${nameOfTime(now)}.db`));
+    const backup = { path: join(directory, `${this.#name}-${nameOfTime(now)}.db`), atMillis: now };
+    await this.#save(backup.path);
     this.#isLastOpen = !hasUsers;
     meter.lastSuccessSeconds.set(Math.floor(now / 1000));
-    const own = (await this.#keepForeign(earlier, saved, now)) ? [] : earlier;
+    const own = (await this.#adopt(backup, earlier)) ? [] : earlier;
     const surplus = own.slice(0, Math.max(0, own.length + 1 - count));
     for (const { path } of surplus) {
       // One that the command is reading is deleted after a later backup.
@@ -187,18 +193,31 @@ export class ScheduledBackups {
     return intervalMillis;
   }
 
-  /** Moves earlier backups aside if they are of other data. @returns Whether it did. */
-  async #keepForeign(
+  /** Finishes what a failure has interrupted after a backup got its name. */
+  async #adoptInterrupted(): Promise<void> {
+    const { directory } = this.#options;
+    const files = await listBackupFiles(this.#runtime.fileSystem, directory, this.#name);
+    const backups = files.filter(({ suffix }) => suffix === "");
+    const paths = new Set(files.map(({ path }) => path));
+    const backup = backups.find(({ path }) => paths.has(path + recordSuffix));
+    if (backup !== undefined) await this.#adopt(backup, backups.slice(0, backups.indexOf(backup)));
+  }
+
+  /**
+   * Makes a new backup the last one, and moves earlier ones aside if they are of other data.
+   * @returns Whether they are.
+   */
+  async #adopt(
+    backup: Pick<BackupFile, "path" | "atMillis">,
     earlier: readonly BackupFile[],
-    saved: Saved,
-    nowMillis: number,
   ): Promise<boolean> {
     const { fileSystem, logger } = this.#runtime;
     const { directory } = this.#options;
     const last = await readLast(fileSystem, directory, this.#name);
-    const isOther = last !== undefined && isOfOtherData(last, saved);
+    const saved = await readRecord(fileSystem, backup.path + recordSuffix);
+    const isOther = last !== undefined && saved !== undefined && isOfOtherData(last, saved);
     if (isOther && earlier.length > 0) {
-      const aside = join(directory, `before-${nameOfTime(nowMillis)}`);
+      const aside = join(directory, `before-${nameOfTime(backup.atMillis)}`);
       await fileSystem.makeDirectory(aside);
       for (const { path } of earlier) {
         this.#command?.release(path);
@@ -209,9 +228,8 @@ export class ScheduledBackups {
         path: aside,
       });
     }
-    const urls = urlPairsOf(this.#member.state.members.members);
-    const hasCommand = this.#command !== undefined;
-    await writeLast(fileSystem, directory, this.#name, { ...saved, urls, hasCommand });
+    await fileSystem.rename(backup.path + recordSuffix, pathOfLast(directory, this.#name));
+    await fileSystem.syncDirectory(directory);
     return isOther;
   }
 
@@ -239,8 +257,8 @@ export class ScheduledBackups {
     return backups;
   }
 
-  /** @returns What the backup holds at least. */
-  async #save(path: string): Promise<Saved> {
+  /** Writes a backup, and the record of what it holds at least. */
+  async #save(path: string): Promise<void> {
     const { fileSystem, logger } = this.#runtime;
     const { signal } = this.#closed;
     const member = this.#member;
@@ -254,15 +272,17 @@ export class ScheduledBackups {
     try {
       const size = await this.#write(file);
       await file.datasync();
-      if (this.#command !== undefined) {
+      const hasCommand = this.#command !== undefined;
+      if (hasCommand) {
         await (await fileSystem.open(path + pendingSuffix, "create-or-truncate")).close();
       }
+      const urls = urlPairsOf(member.state.members.members);
+      await writeRecord(fileSystem, path + recordSuffix, { ...saved, urls, hasCommand });
       await fileSystem.rename(unfinished, path);
       this.#command?.add([path]);
       // Older backups are deleted next, so this one must not lose its name in a power cut.
       await fileSystem.syncDirectory(this.#options.directory);
       logger.info("saved a backup", { path, sizeBytes: size });
-      return saved;
     } finally {
       await file.close();
       await fileSystem.remove(unfinished);

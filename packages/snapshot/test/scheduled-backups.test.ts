@@ -126,6 +126,54 @@ test("a backup of other data does not overwrite one of the same second", async (
   assert.deepEqual(fileSystem.names(`/backups/${aside}`), [nameAt(0)]);
 });
 
+/** Saves a backup at each of two revisions, and cuts the power at a step of the second. */
+async function cutPowerAt(step: number, revisions: readonly [number, number]) {
+  const setting = await startBackups([]);
+  const { backups, fileSystem, member, seen, pass } = setting;
+  const setRevision = (value: number) =>
+    Object.defineProperty(member.state.store, "currentRevision", { value, configurable: true });
+  setRevision(revisions[0]);
+  await pass(hour - 1);
+  setRevision(revisions[1]);
+  const cut = fileSystem.operations + step;
+  fileSystem.setFaultPolicy(() =>
+    fileSystem.operations > cut ? { kind: "error", errno: "EIO" } : undefined,
+  );
+  await pass(2);
+  await backups.close();
+  fileSystem.setFaultPolicy(undefined);
+  fileSystem.crash("keep-all");
+  return { ...setting, setRevision, wasCut: seen.failures > 0 };
+}
+
+const movedAside = (files: SimFileSystem) =>
+  listed(files)
+    .filter((name) => name.startsWith("before-"))
+    .flatMap((name) => files.names(`/backups/${name}`));
+
+for (const { what, revisions, next, kept } of [
+  { what: "a backup of newer data is kept", revisions: [1, 9], next: 1, kept: [0, 1] },
+  { what: "the backup before a rollback is kept", revisions: [9, 1], next: 1, kept: [0] },
+  { what: "backups of the same data are not moved aside", revisions: [1, 9], next: 9, kept: [] },
+] as const) {
+  test(`wherever the power fails during a backup, ${what}`, async () => {
+    for (let step = 0, wasCut = true; wasCut; step += 1) {
+      const setting = await cutPowerAt(step, revisions);
+      const { fileSystem, setRevision, restart, pass } = setting;
+      const isSaved = listed(fileSystem).includes(nameAt(1));
+      const newest = await findNewestBackup(fileSystem, "/backups", "one");
+      setRevision(next);
+      restart();
+      await pass(3.5 * hour);
+      if (isSaved) assert.deepEqual(movedAside(fileSystem), kept.map(nameAt), `step ${step}`);
+      assert.equal(newest?.revision, revisions[isSaved ? 1 : 0], `step ${step}`);
+      const left = listed(fileSystem).filter((name) => name.startsWith("one-"));
+      assert.equal(left.length, 2, `step ${step}: ${left.join()}`);
+      ({ wasCut } = setting);
+    }
+  });
+}
+
 test("a member that was renamed finds its backups", async () => {
   const { fileSystem, pass } = await startBackups([]);
   await pass(1.5 * hour);
