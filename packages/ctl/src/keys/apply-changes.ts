@@ -62,7 +62,7 @@ export async function applyChanges(
 function batchOf(changes: readonly Change[]): readonly Change[] {
   let bytes = 0;
   return changes.filter(({ key, value }, index) => {
-    bytes += 2 * key.length + value.length;
+    bytes += 3 * key.length + value.length;
     return index === 0 || bytes <= maxBatchBytes;
   });
 }
@@ -82,11 +82,17 @@ async function commit(
       .nested(),
   );
   const marking = marks.map((mark) => client.txn().then(mark).nested());
+  // etcd 3.4 checks no permission of a nested step, but those of a branch that never runs.
+  const rights = batch.map(({ key }) => op.delete(key));
   const outcome = await client
     .txn()
     .then(...steps, ...marking)
+    .else(...rights)
     .commit(signal && { signal })
-    .then(({ results }) => batch.filter((_, at) => results[at]?.succeeded !== true), obstacleOf);
+    .then(
+      ({ succeeded, results }) => batch.filter((_, at) => !(succeeded && results[at]?.succeeded)),
+      obstacleOf,
+    );
   const only = batch.length + marks.length === 1 ? batch[0] : undefined;
   if (outcome !== "too-large" || only === undefined || only.kind === "delete") return outcome;
   return await putLargest(client, only).catch(obstacleOf);
