@@ -26,6 +26,8 @@ export interface RunFlags extends InstanceFlags {
 
 const stoppingSignals = ["SIGINT", "SIGTERM", "SIGQUIT"] as const;
 const passedSignals = ["SIGHUP", "SIGUSR1", "SIGUSR2", "SIGWINCH"] as const;
+/** npx passes on the Ctrl-C that the terminal has sent too. Within this time, they count as one. */
+const echoMillis = 1_000;
 
 /** Runs a program, and keeps it registered while it is healthy. */
 export async function run(
@@ -95,12 +97,15 @@ async function supervise(
   const ended = new AbortController();
   let send: ((name: NodeJS.Signals) => void) | undefined;
   let received: NodeJS.Signals | undefined;
+  let receivedMillis = Infinity;
   const pass = (name: NodeJS.Signals): void => send?.(name);
   const beginStop = (name: NodeJS.Signals): void => {
-    // A repeated signal is forwarded only after the drain, because npx sends Ctrl-C twice.
     if (stop.signal.aborted) return pass(name);
+    const nowMillis = runtime.clock.monotonicMillis();
+    if (name === "SIGINT" && nowMillis - receivedMillis > echoMillis) return stop.abort();
     if (received !== undefined) return;
     received = name;
+    receivedMillis = nowMillis;
     void drain(runtime, {
       leave: () => registration.end(),
       calls,

@@ -5,6 +5,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
+import { setTimeout as delay } from "node:timers/promises";
 import { type Client, connect } from "@quorate/client";
 import { ChildProgram } from "../../../../test/support/child-program.ts";
 import { until } from "../../../../test/support/deadline.ts";
@@ -85,6 +86,16 @@ test("a program without a check is registered while its port is open", async () 
   server.close();
   await program.errorOutput(/is not healthy: Nothing listens.*\n.*is listed as critical/);
   program.signal("SIGTERM");
+  assert.equal((await program.end()).code, 143);
+});
+
+test("Ctrl-C ends a drain", async () => {
+  await using program = run("slow --drain=10m", "exec sleep 600");
+  await program.errorOutput(/is registered/);
+  program.signal("SIGTERM");
+  await program.errorOutput(/is deregistered/);
+  await delay(1_100);
+  program.signal("SIGINT");
   assert.equal((await program.end()).code, 143);
 });
 
