@@ -32,6 +32,24 @@ test("probePort passes for TCP and UDP, without a connection, and fails when the
   });
 });
 
+test("probePort says whether a server elsewhere has accepted its connection", async (t) => {
+  await using server = createServer().listen(0, "127.0.0.1");
+  await once(server, "listening");
+  const { port } = server.address() as AddressInfo;
+  // Without the kernel's tables, the server looks like one on another host.
+  const opening = t.mock.method(files, "open", () => Promise.reject(new Error("no table")));
+  syncBuiltinESMExports();
+  try {
+    assert.deepEqual(await probePort(host, port), {
+      status: "passing",
+      output: `Port ${port} is open`,
+    });
+  } finally {
+    opening.mock.restore();
+    syncBuiltinESMExports();
+  }
+});
+
 test("PortWatch finds a connection that has ended, unless this process made it", async () => {
   await using server = createServer((socket) => socket.resume().end()).listen(0, "127.0.0.1");
   await once(server, "listening");

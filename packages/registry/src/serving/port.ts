@@ -35,23 +35,25 @@ const maxReadBytes = 8_192;
  * @param host - A name or an IP address; IPv6 without brackets.
  */
 export async function probePort(host: string, port: number): Promise<ProbeResult> {
-  if (await isBound(port)) return { status: "passing", output: `Port ${port} is open` };
-  const elsewhere = {
+  const accepting = { status: "passing", output: `Port ${port} is open` } as const;
+  if (await isBound(port)) return accepting;
+  const untried = {
     status: "passing",
-    output: `Port ${port} is not known to be closed`,
+    output: `Port ${port} of ${host} cannot be checked from here, so it counts as open`,
   } as const;
   // A container's loopback is not that of the host on which its port is published.
-  if (/^(127\.|::1$|localhost$)/.test(host) && isContainerCommand()) return elsewhere;
+  if (/^(127\.|::1$|localhost$)/.test(host) && isContainerCommand()) return untried;
   const socket = connect({ host, port });
   try {
     await once(socket, "connect", { signal: AbortSignal.timeout(connectMillis) });
+    return accepting;
   } catch (error) {
     if (codeOf(error) === "ECONNREFUSED")
       return { status: "critical", output: `Nothing listens on port ${port} of ${host}` };
   } finally {
     socket.destroy();
   }
-  return elsewhere;
+  return untried;
 }
 
 /**
