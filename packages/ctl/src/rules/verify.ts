@@ -63,6 +63,7 @@ export async function verify(context: Context, flags: VerifyFlags): Promise<void
         allowance,
         files,
         findsStart: flags.from === undefined,
+        endsNow: flags.to === undefined,
         queriesPerSecond: flags.rate,
         onProgress: (text) => (progress = text),
       }),

@@ -218,6 +218,27 @@ test("what neither the comparison nor the analysis can judge leaves a rule unpro
   }
 });
 
+test("a rule is not proved while a little waiting would let a reader be compared", async () => {
+  const dashboard = join(folder, "young.json");
+  const verifyAt = (nowMillis: number, ...panels: string[]) => {
+    const targets = panels.map((expr) => ({ expr }));
+    writeFileSync(dashboard, JSON.stringify({ title: "shop", panels: [{ targets }] }));
+    const sides = [`--raw=${raw.url}`, `--aggregated=${aggregated.url}`, "--from=0"];
+    return quoratectl(
+      ["rules", "verify", ...sides, "--rate=9999", `--expressions=${dashboard}`, "--file=-"],
+      { input: JSON.stringify({ rules: [rules.good] }), nowMillis },
+    );
+  };
+  const early = await verifyAt(360_000, rate("good_total"));
+  assert.match(early.stdout, /too early .* verify again after 1970-01-01 00:09:00Z/);
+  assert.match(early.stdout, /needs more than 9 minutes of data, and the range has 6/);
+  assert.equal(early.code, 3);
+  const later = await verifyAt(540_000, rate("good_total"), rate("good_total", "30m"));
+  assert.match(later.stdout, /1 in agreement/);
+  assert.equal(later.code, 0);
+  assert.equal((await verifyAt(360_000, rate("good_total", "6h"))).code, 0);
+});
+
 test("a range without data proves nothing", async () => {
   const { code, stderr } = await verify(
     rules.good,

@@ -44,6 +44,8 @@ interface VerifyRequest extends Record<keyof Sides, RemoteSource> {
   readonly allowance: Allowance;
   /** Whether the range begins later if the aggregated side's `up` does. */
   readonly findsStart: boolean;
+  /** Whether the range ends now, so that a later run has a longer one. */
+  readonly endsNow: boolean;
   readonly queriesPerSecond: number;
   readonly onProgress: (text: string) => void;
 }
@@ -72,6 +74,9 @@ export interface Verification extends Allowance {
   readonly serverDifferences: readonly ServerDifference[];
   readonly warnings: readonly string[];
 }
+
+/** The length of the default range. A reader that needs more is not waited for. */
+const longestWaitMillis = 3_600_000;
 
 const comparisonOnly =
   "Without -f, only the values of this range are compared. Give the rules to have them analyzed for other values too.";
@@ -169,6 +174,7 @@ export async function verify(request: VerifyRequest): Promise<Verification> {
     unexplained,
     lacksReaders: problems.length > 0,
     lacksReceiver: all.unseen.length > 0,
+    waitsUntilMillis: request.endsNow ? range.startMillis + longestWaitMillis : -Infinity,
   };
   const rules = subjects.map((each) => verdictOf(each, findings));
   const isDifferent = [...outcomes.values()].some(({ verdict }) => verdict === "differs");

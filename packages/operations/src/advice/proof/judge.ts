@@ -32,6 +32,8 @@ export interface Outcome {
   readonly verdict: Verdict | "not-run" | "failed";
   readonly query: string;
   readonly reason?: string;
+  /** If the range is too short for it, the end that would make it long enough. */
+  readonly neededEndMillis?: number;
   /** How many series differ, and the worst of them. */
   readonly series?: number;
   readonly differences?: readonly Difference[];
@@ -86,9 +88,12 @@ export class Judge {
     const lookback = lookbackOf(query);
     // Windows end at multiples of the step, and query frontends move other times there.
     const first = Math.ceil((startMillis + lookback) / stepMillis) * stepMillis;
+    const neededEndMillis = first + Math.ceil((2 * delayMillis) / stepMillis) * stepMillis;
     if (first + 2 * delayMillis > endMillis) {
-      const minutes = Math.floor((lookback + 2 * delayMillis) / 60_000);
-      return notRun(text, `it needs more than ${minutes} minutes of data`);
+      const needed = Math.floor((lookback + 2 * delayMillis) / 60_000);
+      const given = Math.floor((endMillis - startMillis) / 60_000);
+      const reason = `it needs more than ${needed} minutes of data, and the range has ${given}`;
+      return { ...notRun(text, reason), neededEndMillis };
     }
     if (this.#failuresInRow >= failuresInRowMax)
       return { verdict: "failed", query: text, reason: "too many queries before it have failed" };

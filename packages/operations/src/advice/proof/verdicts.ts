@@ -5,6 +5,7 @@
  * may have one value; the analysis sees only what it can parse, and not what the aggregator has
  * done.
  */
+import { formatInstant } from "../../text/instant.ts";
 import type { Outcome } from "./judge.ts";
 import type { Reader } from "./readers.ts";
 import type { Readership } from "./readership.ts";
@@ -46,6 +47,8 @@ export interface Findings {
   readonly lacksReaders: boolean;
   /** Whether some receiver has not listed its rules. */
   readonly lacksReceiver: boolean;
+  /** The latest time that is worth waiting for; -Infinity if the range cannot grow. */
+  readonly waitsUntilMillis: number;
 }
 
 /** Whether a reader can select one of a subject's input series or results. */
@@ -90,7 +93,7 @@ export function verdictOf(subject: Subject, findings: Findings): VerifiedRule {
   };
   const rule = { name, before, after, ...(rates && { samples: rates }), readers };
   if (readers.some(({ verdict }) => verdict === "broken")) return { ...rule, verdict: "harmful" };
-  const reason = whyUnproved(subject, findings);
+  const reason = whyUnproved(subject, findings) ?? whyTooEarly(direct, findings);
   if (reason !== undefined) return { ...rule, verdict: "unproved", reason };
   const isProved = readers.every(({ verdict }) => verdict === "agrees");
   return { ...rule, verdict: isProved ? "proved" : "unproved" };
@@ -105,6 +108,15 @@ function whyUnproved(subject: Subject, findings: Findings): string | undefined {
   if (lacksReaders)
     return "not all readers could be read, so one may need it; mend or leave out what the warnings name";
   return subject.whyNotInForce;
+}
+
+/** The analysis does not show what the aggregator has done, and a little later a comparison will. */
+function whyTooEarly(readers: readonly Reader[], findings: Findings): string | undefined {
+  const outcomes = readers.flatMap((each) => findings.outcomes.get(each) ?? []);
+  if (outcomes.some(({ verdict }) => verdict === "agrees")) return undefined;
+  const endMillis = Math.min(...outcomes.map((each) => each.neededEndMillis ?? Infinity));
+  if (endMillis > findings.waitsUntilMillis) return undefined;
+  return `it is too early to compare any of its readers; verify again after ${formatInstant(endMillis)}`;
 }
 
 function evidenceOf(
