@@ -63,9 +63,11 @@ interface Case {
   readonly ruler?: readonly object[] | number;
   readonly file?: object;
   readonly flags?: readonly string[];
+  readonly range?: readonly [fromMillis: number, toMillis: number];
 }
 
-async function verify({ panels = ["up"], ruler = [recording], file, flags = [] }: Case) {
+async function verify({ panels = ["up"], ruler = [recording], file, flags = [], range }: Case) {
+  const [from, to] = range ?? [0, endMillis];
   await using gateway = createServer(({ url = "", headers }, response) => {
     if (url === "/token")
       return void response
@@ -88,7 +90,7 @@ async function verify({ panels = ["up"], ruler = [recording], file, flags = [] }
   const { stdout, stderr } = await quoratectl(
     [
       ...["rules", "verify", `--raw=${raw.url}`, `--aggregated=${url}`, "--output=json"],
-      ...["--from=0", `--to=${endMillis}`, "--rate=9999", `--expressions=${dashboard}`],
+      ...[`--from=${from}`, `--to=${to}`, "--rate=9999", `--expressions=${dashboard}`],
       `--aggregated-oauth2-token-url=${url}/token`,
       ...["--aggregated-oauth2-client-id=me", "--aggregated-oauth2-client-secret=secret"],
       ...(file === undefined ? [] : ["--file=-"]),
@@ -164,4 +166,41 @@ test("thinning is proved by its samples and by its readers' ranges", async () =>
     });
     assert.deepEqual(verdicts, { thinning: verdict }, `${panel} at ${interval}`);
   }
+});
+
+test("a thinned series is not taken for missing under a short --delay", async () => {
+  const { verdicts, serverDifferences } = await verify({
+    file: { thinning: [{ interval: "1m", match: "thinned_total" }] },
+    flags: ["--delay=15s"],
+    range: [0, endMillis - 15_000],
+  });
+  assert.ok(serverDifferences.every(({ metric }) => metric !== "thinned_total"));
+  assert.deepEqual(verdicts, { thinning: "proved" });
+});
+
+test("thinning is not proved if the store lacks all its metrics", async () => {
+  const { verdicts } = await verify({
+    file: { thinning: [{ interval: "1m", match: "idle_threads" }] },
+  });
+  assert.deepEqual(verdicts, { thinning: "unproved" });
+});
+
+test("a range that begins before the copy is named as the cause of missing series", async () => {
+  const upFrom = (fromMillis: number, labels: object): Uint8Array =>
+    encodeSamples(
+      Array.from({ length: (4_200_000 - fromMillis) / 15_000 + 1 }, (_, step) => ({
+        labels: { __name__: "up", ...labels },
+        atMillis: fromMillis + step * 15_000,
+        value: 1,
+      })),
+    );
+  await remoteWrite(raw.url, upFrom(2_400_000, {}));
+  await remoteWrite(store.url, upFrom(3_000_000, { cluster: "eu" }));
+  await remoteWrite(raw.url, upFrom(2_400_000, { __name__: "whole" }));
+  await remoteWrite(store.url, upFrom(2_400_000, { __name__: "whole", cluster: "eu" }));
+  const { serverDifferences } = await verify({
+    file: { thinning: [{ interval: "1m" }] },
+    range: [2_400_000, 4_200_000],
+  });
+  assert.match(`${serverDifferences[0]?.setting}`, /^even up is missing.*--from/);
 });

@@ -108,7 +108,8 @@ export async function verify(request: VerifyRequest): Promise<Verification> {
   const range = await rangeOf(request, servers);
 
   onProgress("Counting the series");
-  const taken = await takeCensus(servers, expressions, range);
+  const thinning = files?.flatMap(({ rules }) => rules.thinningRules ?? [])[0]?.thinning;
+  const taken = await takeCensus(servers, expressions, range, thinning?.intervalMillis ?? 0);
   if (sumOf(taken, taken.keys()).raw === 0)
     throw new OperationError(
       "invalid-input",

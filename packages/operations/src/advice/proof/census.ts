@@ -52,11 +52,15 @@ export function probesOf(range: Allowance): Allowance {
   };
 }
 
-/** @throws {@link OperationError} if a server fails. */
+/**
+ * @param thinnedMillis - The interval of the thinning rule; 0 if none is known.
+ * @throws {@link OperationError} if a server fails.
+ */
 export async function takeCensus(
   servers: Servers,
   expressions: readonly PlacedExpression[],
   range: Allowance,
+  thinnedMillis: number,
 ): Promise<Census> {
   const probes = probesOf(range);
   const sent = new Set(await servers.raw.metricNames(probes));
@@ -75,7 +79,7 @@ export async function takeCensus(
       probes.endMillis,
     ))
       raw.set(name, new Map([[probes.endMillis, count]]));
-  const stopped = await stoppedOf(servers, [...aggregated.keys()], range);
+  const stopped = await stoppedOf(servers, [...aggregated.keys()], range, thinnedMillis);
   const census = new Map<string, Counts & Remarks>();
   for (const name of new Set([...raw.keys(), ...aggregated.keys()])) {
     const all: Counts[] = [];
@@ -150,10 +154,12 @@ async function stoppedOf(
   servers: Servers,
   names: readonly string[],
   range: Allowance,
+  thinnedMillis: number,
 ): Promise<ReadonlySet<string>> {
   const { endMillis, delayMillis } = range;
+  const silenceMillis = delayMillis + Math.max(delayMillis, thinnedMillis);
   const silentOf = async (some: readonly string[]): Promise<readonly string[]> => {
-    const arriving = await sampledOf(servers.aggregated, some, range, endMillis, 2 * delayMillis);
+    const arriving = await sampledOf(servers.aggregated, some, range, endMillis, silenceMillis);
     return some.filter((name) => !arriving.has(name));
   };
   // VictoriaMetrics shows nothing at all for the last 30 seconds, and those may pass between two

@@ -21,6 +21,9 @@ export interface ServerDifference extends Counts {
 /** The most missing metrics that are asked for their type. */
 const probedMax = 20;
 
+const gap =
+  "even up is missing there, so a part of the range may not have arrived (see --from and --delay); or else write_relabel_configs, or --originals drop";
+
 export async function serverDifferencesOf(
   servers: Servers,
   census: Census,
@@ -32,10 +35,13 @@ export async function serverDifferencesOf(
   const explained = new Set(
     subjects.flatMap(({ keepsSeries, metrics }) => (keepsSeries ? [] : [...metrics])),
   );
+  // Hardly anybody drops `up`.
+  const hasGap = census.get("up")?.aggregated === 0 && !explained.has("up");
   for (const [metric, counts] of census) {
     if (!isChanged(counts) || explained.has(metric)) continue;
     let setting = "write_relabel_configs, or a rule that is in force but not in the file";
     if (counts.aggregated > counts.raw) setting = "another sender writes to the aggregated side";
+    else if (hasGap && counts.aggregated === 0) setting = gap;
     else if (
       !counts.isSpared &&
       probed++ < probedMax &&

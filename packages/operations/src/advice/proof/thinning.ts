@@ -46,13 +46,15 @@ export function subjectOfThinning(rule: ThinningDefinition, request: ThinningReq
     const why = whyThinningBreaks(use, intervalMillis, range.stepMillis);
     return why && `${use.text} ${why}`;
   };
-  const own = metrics.filter((name) => !matched.has(name) && !isChanged(census.get(name)));
+  const unmatched = metrics.filter((name) => !matched.has(name));
+  const own = unmatched.filter((name) => !isChanged(census.get(name)));
   const counted = own.filter((name) => !census.get(name)?.isSpared);
   const whole = counted.filter(
     (name) => filter.matches({ name, labels: [] }) && !except.some((each) => each.admitsName(name)),
   );
-  const { raw: series } = sumOf(census, own);
-  const rates = samples && sumOf(samples, own);
+  const isHidden = own.length === 0 && unmatched.length > 0;
+  const { raw: series } = sumOf(census, isHidden ? unmatched : own);
+  const rates = isHidden ? undefined : samples && sumOf(samples, own);
   return {
     name: rule.name,
     metrics: new Set(metrics),
@@ -60,12 +62,9 @@ export function subjectOfThinning(rule: ThinningDefinition, request: ThinningReq
     after: series,
     ...(rates && { samples: rates }),
     keepsSeries: true,
-    whyNotInForce: whyNotInForce(
-      whole.length > 0 ? whole : counted,
-      whole.length > 0,
-      rule,
-      request,
-    ),
+    whyNotInForce: isHidden
+      ? "the servers differ in the series of all its metrics, so nothing shows its effect"
+      : whyNotInForce(whole.length > 0 ? whole : counted, whole.length > 0, rule, request),
     selects,
     scope: [[]],
     whyBroken: ({ uses = [] }) => uses.filter(selects).map(whyBroken).find(Boolean),
