@@ -12,6 +12,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { issue, save } from "../../../test/support/certificates.ts";
+import { verificationText } from "../src/rules/verify-text.ts";
 import { quoratectl } from "./host.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "quorate-verify-"));
@@ -261,4 +262,13 @@ test("rules verify takes no metric for gone that the server hid only from its fi
   });
   assert.match(stdout, / a: 2 series become 1/);
   assert.equal(code, 0);
+});
+
+test("rules verify calls only a saving of everything 100 %", () => {
+  const range = { startMillis: 0, endMillis: 0, stepMillis: 1, delayMillis: 0, tolerance: 0 };
+  const empty = { ...range, rules: [], queries: [], serverDifferences: [], warnings: [] };
+  const textOf = (saved: number): string =>
+    verificationText({ ...empty, saving: { series: 4_650, saved } }, true);
+  assert.match(textOf(4_633), /^4650 series become 17: 4633 fewer \(99\.6 %\)/);
+  assert.match(textOf(4_650), /\(100 %\)/);
 });

@@ -79,7 +79,10 @@ function savingText({ saving, rules }: Verification, hasRules: boolean): string 
 
 function changeText(before: number, unit: string, after: number): string {
   const distance = Math.abs(before - after);
-  const percent = before === 0 ? 0 : Math.round((100 * distance) / before);
+  const rounded = before === 0 ? 0 : Math.round((100 * distance) / before);
+  // Only a saving of everything is 100 %.
+  const isAlmostAll = rounded === 100 && after > 0 && after < before;
+  const percent = isAlmostAll ? Math.floor((1_000 * distance) / before) / 10 : rounded;
   const change = `${distance} ${after > before ? "more" : "fewer"} (${percent} %)`;
   return `${before} ${unit} become ${after}: ${change}.`;
 }
@@ -101,7 +104,7 @@ function ruleText(rule: VerifiedRule): string {
     "through recording rules": decidedBy("recording"),
     "not judged": decidedBy(undefined),
   }).flatMap(([how, count]) => (count > 0 ? `${count} ${how}` : []));
-  const unread = before === 0 ? "it matches no series in this range" : "nobody reads it";
+  const unread = rule.before === 0 ? "it matches no series in this range" : "nobody reads it";
   const summary =
     readers.length === 0 ? unread : `${counted(readers.length, "reader")}: ${counts.join(", ")}`;
   const listed = (["broken", "unknown", "agrees"] as const).flatMap((verdict) =>
