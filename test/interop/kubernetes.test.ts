@@ -57,6 +57,8 @@ test("the manifests come from the chart as it is now, name this version, and hav
   const chart = read("Chart.yaml");
   const { version } = read("../../package.json");
   assert.deepEqual([chart["version"], chart["appVersion"]], [version, version]);
+  const backupJob = readFileSync(join(manifests.chartDirectory, "../backup-job.yaml"), "utf8");
+  assert.equal(/REGISTRY\/quorate:(\S+)/.exec(backupJob)?.[1], version);
   assert.ok(resources.every(({ kind }) => kind !== "Secret"));
 });
 
