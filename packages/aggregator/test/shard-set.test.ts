@@ -229,7 +229,7 @@ test("an empty replica goes on waiting for a member that calls it, but has lost 
   assert.deepEqual([leads(wiped), hasLost(wiped)], [[false], false]);
 });
 
-test("the only member begins anew at once if its disk is wiped, or older than what it has sent", async () => {
+test("the only member begins anew if its disk is wiped, or older than what it has sent, and its partner stays away", async () => {
   for (const hasImage of [false, true]) {
     const { world, a, b, feed } = await createPair();
     await world.settle(b.replica.close());
@@ -240,7 +240,9 @@ test("the only member begins anew at once if its disk is wiped, or older than wh
     a.kill();
     await world.wait(ttlSeconds);
     const next = world.launch("a", hasImage ? { files: image } : {});
-    await world.wait(2);
+    await world.wait(55);
+    assert.deepEqual(leads(next), [false]);
+    await world.wait(7);
     assert.deepEqual([leads(next), hasLost(next)], [[true], true]);
     await feed(next, 30);
     for (const [at, value] of sent.get("x_total") ?? assert.fail("no results"))

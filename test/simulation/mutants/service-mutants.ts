@@ -324,6 +324,15 @@ export const serviceMutants: readonly Mutant[] = [
     replace: "&& this.#isFollowed(monotonicMillis) && false)",
   },
   {
+    name: "empty-replica-leads-at-once",
+    focus: "routers",
+    row: "R7",
+    fault: "begins anew after the loss of a disk, though its partner has only just left the set",
+    file: "packages/aggregator/src/decide/election.ts",
+    find: "hasOthers || !former.every(isReplaced)",
+    replace: "hasOthers",
+  },
+  {
     name: "leads-out-of-sync",
     needsSeeds: true,
     focus: "aggregator",

@@ -10,6 +10,7 @@ import type { Schedule } from "./schedule.ts";
 import { overloadSchedules } from "./overload-schedules.ts";
 import { partSchedules } from "./part-schedules.ts";
 import { recoverySchedules } from "./recovery-schedules.ts";
+import { replicaSchedules } from "./replica-schedules.ts";
 import { rollbackSchedules } from "./rollback-schedules.ts";
 import { serviceSchedules } from "./service-schedules.ts";
 import { storageSchedules } from "./storage-schedules.ts";
@@ -33,4 +34,5 @@ export const schedules: readonly Schedule[] = [
   ...joinSchedules,
   ...rollbackSchedules,
   ...closingSchedules,
+  ...replicaSchedules,
 ];

@@ -102,7 +102,8 @@ export class AggregatorReplica {
    */
   get isInSync(): boolean {
     const set = this.#surroundings.world.truth.final.get(`${this.shardSetKey}in-sync`);
-    return set?.value.includes(`"${this.life?.program.log?.replica}"`) === true;
+    const { members = [] } = JSON.parse(set?.value ?? "{}") as { members?: readonly unknown[] };
+    return members.includes(this.life?.program.log?.replica);
   }
 
   /** The number of input series that it keeps. */

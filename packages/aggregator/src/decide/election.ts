@@ -5,7 +5,8 @@
  * ```text
  * this replica                                    begins a term
  * is in sync                                      when the leader resigns, dies, is silent or has lost the store
- * is not in sync                                  never: receivers may have results that its state lacks
+ * was the last to leave the in-sync set           when all members are back without their state, unless it is behind
+ * is not in sync otherwise                        never: receivers may have results that its state lacks
  * has a state, and the shard set is new           at once, if it was in sync in the set that it comes from
  * has the state of a release without a log        at once, unless a replica that is in sync runs
  * has no state                                    with nothing, once all that had one are gone for a minute
@@ -21,6 +22,7 @@ export interface ElectionView {
     | {
         readonly leader: string;
         readonly members: readonly string[];
+        readonly former?: readonly string[] | undefined;
         readonly isOffered?: boolean | undefined;
       }
     | undefined;
@@ -99,7 +101,7 @@ export function nextAction(view: ElectionView): Action {
   const others = othersOf(view);
   if (set === undefined) return founding(view);
   if (!set.members.includes(replica) || (log.isIdle && log.isBehind))
-    return others.length > 0 || !log.isIdle ? wait : outOfSync(view, set.members);
+    return others.length > 0 || !log.isIdle ? wait : outOfSync(view, set);
   if (set.leader !== replica) {
     const hasKey = view.running.includes(set.leader) || view.wasStoreSilent;
     if (hasKey && !view.isLeaderLost) return wait;
@@ -129,15 +131,27 @@ function founding(view: ElectionView): Action {
  * Decides when no other member of the in-sync set runs, and this replica is not a member or has
  * lost entries.
  */
-function outOfSync(view: ElectionView, members: readonly string[]): Action {
-  const { replica, log } = view;
+function outOfSync(view: ElectionView, set: NonNullable<ElectionView["set"]>): Action {
+  const { replica, running, log } = view;
+  const { members, former = [] } = set;
   const isMember = members.includes(replica);
   // The set is left over from before a downgrade, and an earlier release has led since.
   if (log.isEarlier && log.origin === "own" && !log.isBehind)
     return { kind: "claim", followers: [] };
+  const isReplaced = (name: string): boolean =>
+    !running.includes(name) && running.map(idOf).includes(idOf(name));
+  // Nobody can tell whether the members have committed anything since, but no better state is left.
+  if (
+    former.includes(replica) &&
+    log.origin === "own" &&
+    !log.isBehind &&
+    members.every(isReplaced)
+  )
+    return { kind: "claim", followers: [] };
   const ids = members.map(idOf);
   const hasOthers = ids.some((id) => id !== idOf(replica));
-  if (isMember || !hasOthers || log.origin !== "own") return withNothing(view, hasOthers);
+  if (isMember || !hasOthers || log.origin !== "own")
+    return withNothing(view, hasOthers || !former.every(isReplaced));
   return {
     kind: "wait",
     obstacle: `this replica is out of sync, and waits for ${ids.join(" or ")}`,

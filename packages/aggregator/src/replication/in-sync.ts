@@ -14,6 +14,7 @@
 import { type Client, compare, type KeyValue, Mirror, op, type Txn } from "@quorate/client";
 import { inSyncPart, leaderPart, sentPart, shardSetPrefix } from "@quorate/placement";
 import { parseFields } from "@quorate/platform";
+import { idOf } from "../decide/election.ts";
 import type { KeptFields } from "../storage/kept-fields.ts";
 
 /** The value of the key. Replicas appear with the name of their log, which is `<id>/<random>`. */
@@ -26,6 +27,8 @@ export interface InSyncSet {
   readonly leader: string;
   readonly url: string;
   readonly members: readonly string[];
+  /** The last replicas to leave `members`, until they return. {@link SetKeys.write} keeps it. */
+  readonly former?: readonly string[] | undefined;
   /** Whether `leader` is only asked to begin the next term. */
   readonly isOffered?: boolean | undefined;
 }
@@ -157,6 +160,7 @@ export class SetKeys {
    */
   async write(set: InSyncSet, signal: AbortSignal): Promise<boolean> {
     const txn = this.#guarded();
+    const former = formerOf(this.stored, set);
     const { kept } = this;
     if (kept?.leader === set.leader && set.members.some((each) => !kept.members.includes(each))) {
       // A new member may begin a term, so a leader that restarts without the store must know of it.
@@ -165,7 +169,7 @@ export class SetKeys {
       this.kept = wider;
     }
     const { results, succeeded, revision } = await txn
-      .then(op.put(this.#key, JSON.stringify(set)), op.get(this.#key))
+      .then(op.put(this.#key, JSON.stringify({ ...set, former })), op.get(this.#key))
       .else(op.get(this.#key))
       .commit({ signal, deadlineMillis });
     const read = results.at(-1);
@@ -217,6 +221,13 @@ export class SetKeys {
     }
     this.onChange();
   }
+}
+
+function formerOf(before: InSyncSet | undefined, { members }: InSyncSet): InSyncSet["former"] {
+  const ids = members.map(idOf);
+  return [before?.members, before?.former]
+    .map((names = []) => names.filter((each) => !ids.includes(idOf(each))))
+    .find((names) => names.length > 0);
 }
 
 function keyOf(prefix: string, shardSet: number): string {

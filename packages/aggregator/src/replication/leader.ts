@@ -452,7 +452,8 @@ export class Leader implements Term {
       const followers = inSync.map(({ replica }) => replica).sort();
       const set = { ...this.#set, members: [log.replica, ...followers] };
       try {
-        const isDue = isUncertain || JSON.stringify(keys.stored) !== JSON.stringify(set);
+        const stored = { ...keys.stored, former: undefined };
+        const isDue = isUncertain || JSON.stringify(stored) !== JSON.stringify(set);
         if (isDue && !watch.isAway) {
           for (const replica of followers) this.#members.add(replica);
           isUncertain = true;

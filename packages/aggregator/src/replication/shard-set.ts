@@ -353,6 +353,10 @@ export class ShardSet {
         return void (this.#obstacle = action.obstacle ?? this.#obstacle);
       case "claim": {
         const set = await this.#claim(action.followers);
+        if (set !== undefined && known?.former?.includes(log.replica) === true)
+          logger.warn("Taking over from replicas that have lost their state", {
+            outcome: "any samples that they acknowledged without this replica are lost",
+          });
         if (set === undefined || !action.isEmpty || (!known && sent.size === 0)) return set;
         this.lostStateMillis = client.runtime.clock.wallMillis();
         logger.warn("No replica that was in sync has the state of the shard set", {

@@ -12,6 +12,13 @@ const log = (more: Partial<ElectionView["log"]>) => ({ log: { ...usual.log, ...m
 const ledBy = (leader: string, ...members: string[]) => ({
   set: { leader, members: [leader, ...members] },
 });
+const dropped = (leader: string, former: string) => ({
+  set: { leader, members: [leader], former: [former] },
+});
+const outOfSync = {
+  kind: "wait",
+  obstacle: "this replica is out of sync, and waits for a",
+} as const;
 const alone = { running: ["b/1"] };
 const empty = log({ origin: "empty" });
 const fresh = { set: undefined };
@@ -30,10 +37,16 @@ const table: readonly (readonly [string, Partial<ElectionView>, Action])[] = [
   ["it led before a restart", ledBy("b/1", "a/1"), { kind: "offer", successor: "a/1" }],
   ["it led, and its follower is down", { ...ledBy("b/1", "a/1"), ...alone }, { ...claim, followers: ["a/1"] }],
   ["it is out of sync, and the leader hangs", { ...ledBy("a/1"), isLeaderLost: true }, wait],
-  ["it is out of sync for good", { ...ledBy("a/1"), ...alone, aloneMillis: 1e9 }, { ...wait, obstacle: "this replica is out of sync, and waits for a" }],
+  ["it is out of sync for good", { ...ledBy("a/1"), ...alone, aloneMillis: 1e9 }, outOfSync],
   ["it is empty, and the leader has just gone", { ...ledBy("a/1"), ...alone, ...empty }, waitsForState],
   ["it is empty, and the leader has long gone", { ...ledBy("a/1"), ...alone, ...empty, aloneMillis: 60_000 }, beginsEmpty],
   ["it was the only member, and is wiped", { ...ledBy("b/0"), ...alone, ...empty }, beginsEmpty],
+  ["it was dropped, and the only member is wiped", { ...dropped("a/1", "b/1"), running: ["a/2", "b/1"] }, claim],
+  ["it was dropped a window before that", { ...dropped("a/1", "b/1"), running: ["a/2", "b/1"], ...log({ isBehind: true }) }, outOfSync],
+  ["it was dropped, and the only member is down", { ...dropped("a/1", "b/1"), ...alone, aloneMillis: 1e9 }, outOfSync],
+  ["it has dropped its partner, and is wiped", { ...dropped("b/0", "a/1"), ...alone, ...empty }, waitsForState],
+  ["that partner stays away", { ...dropped("b/0", "a/1"), ...alone, ...empty, aloneMillis: 60_000 }, beginsEmpty],
+  ["that partner is wiped too", { ...dropped("b/0", "a/1"), running: ["a/2", "b/1"], ...empty }, beginsEmpty],
   ["it is the only member, with an old disk", { ...ledBy("b/1"), ...alone, ...log({ isBehind: true }) }, { kind: "clear" }],
   ["it seems behind during a checkpoint", { ...ledBy("b/1"), ...alone, ...log({ isBehind: true, isIdle: false }) }, claim],
   ["the shard set is new", { ...fresh, ...empty }, claim],
@@ -42,7 +55,7 @@ const table: readonly (readonly [string, Partial<ElectionView>, Action])[] = [
   ["neither was", { ...fresh, ...log({ origin: "other" }), past: { wasInSync: false, hasHeir: false } }, { kind: "clear" }],
   ["the placement did not list it", { ...fresh, ...log({ origin: "unplaced" }) }, claim],
   ["it has led alone as an earlier release, after a downgrade", { ...ledBy("b/0"), ...alone, ...log({ isEarlier: true }) }, claim],
-  ["it is upgraded while the upgraded leader is down", { ...ledBy("a/1"), ...alone, ...log({ isEarlier: true, isBehind: true }) }, { ...wait, obstacle: "this replica is out of sync, and waits for a" }],
+  ["it is upgraded while the upgraded leader is down", { ...ledBy("a/1"), ...alone, ...log({ isEarlier: true, isBehind: true }) }, outOfSync],
 ];
 
 for (const [name, given, expected] of table)
