@@ -22,6 +22,8 @@ export interface LeaseBounds {
   readonly electionTimeoutMillis: number;
   /** The longest delay of a member, as the world has measured it. */
   readonly delayMillis: number;
+  /** The longest that a leader has applied nothing, because it waited for its disk. */
+  readonly heldBackMillis: number;
 }
 
 /** One millisecond for numbers that were rounded on the way. */
@@ -95,8 +97,12 @@ class LeaseJudge {
     leadershipsMillis: readonly number[],
   ): void {
     if (healedMillis === undefined) return;
-    const { driftMax, electionTimeoutMillis, delayMillis } = this.#bounds;
-    const promise = this.#wasSlow ? "L8" : "L2";
+    const { driftMax, electionTimeoutMillis, heldBackMillis } = this.#bounds;
+    // Renewals wait for what is applied, and a quarter of an election timeout makes a leader slow.
+    const wasHeldBack = heldBackMillis >= electionTimeoutMillis / 4;
+    const wasSlow = this.#wasSlow || wasHeldBack;
+    const delayMillis = Math.max(this.#bounds.delayMillis, wasHeldBack ? heldBackMillis : 0);
+    const promise = wasSlow ? "L8" : "L2";
     const touched = new Map<bigint, number>();
     for (const call of this.#calls) {
       const leaseId = idOf(call);
@@ -109,7 +115,7 @@ class LeaseJudge {
         const ttlMillis = ttlSeconds * 1_000 * (1 + driftMax);
         const lateMillis = Math.max(
           ttlMillis + 2 * electionTimeoutMillis + 1_000,
-          this.#wasSlow ? 2 * ttlMillis + 10 * delayMillis : 0,
+          wasSlow ? 2 * ttlMillis + 10 * delayMillis : 0,
         );
         let dueMillis = quietMillis + lateMillis;
         for (const atMillis of leadershipsMillis) {

@@ -38,6 +38,7 @@ export const leaseWorkload: Workload = async (surroundings) => {
       driftMax: plan.machine.driftMax,
       electionTimeoutMillis,
       delayMillis: world.delayMillis,
+      heldBackMillis: world.heldBackMillis,
     };
     checkLeases({ calls, healedMillis, endMillis }, truth, coverage, bounds);
     checkLeaseKeys(truth, coverage);

@@ -66,6 +66,8 @@ export class MemberProcess implements ObservedProcess {
   readonly #ownFiles: FileSystem;
   #parts: Parts | undefined;
   #isAlive = true;
+  /** Since when it leads and has staged more than it may. */
+  #fullSinceMillis: number | undefined;
 
   constructor(machine: Machine, world: World, options: ProcessOptions) {
     this.memberId = machine.memberId;
@@ -77,7 +79,9 @@ export class MemberProcess implements ObservedProcess {
     this.#ownFiles = whileAlive(machine.files, () => this.#isAlive);
     this.#timers = new ProcessTimers(world.scheduler, machine.clock, {
       onRan: () => {
-        if (this.#parts !== undefined) world.observer.stepped(this);
+        if (this.#parts === undefined) return;
+        this.#measureHoldBack(this.#parts.member);
+        world.observer.stepped(this);
       },
       onDelay: (millis) => (world.delayMillis = Math.max(world.delayMillis, millis)),
       onUncaught: (error) => this.#fail(error),
@@ -378,6 +382,16 @@ export class MemberProcess implements ObservedProcess {
 
   #fail(error: unknown): void {
     if (this.#isAlive) this.#options.onEnd(error);
+  }
+
+  #measureHoldBack({ isLeader, isRestoring, state }: Member): void {
+    const world = this.#world;
+    const { nowMillis } = world.scheduler;
+    const sinceMillis = this.#fullSinceMillis ?? nowMillis;
+    world.heldBackMillis = Math.max(world.heldBackMillis, nowMillis - sinceMillis);
+    const { stagedBytesMax } = world.plan.timing.limits;
+    const isFull = isLeader && !isRestoring && state.store.backend.stagedBytes > stagedBytesMax;
+    this.#fullSinceMillis = isFull ? sinceMillis : undefined;
   }
 
   #required(): Parts {

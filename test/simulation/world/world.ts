@@ -86,6 +86,8 @@ export class World {
   activeFaults = 0;
   /** The longest that a timer or a packet has waited in a member. */
   delayMillis = 0;
+  /** The longest that a leader had staged more than it may, so that it applied nothing. */
+  heldBackMillis = 0;
   /** A snapshot that was saved in the run; a new cluster is restored from it afterwards. */
   backup: Backup | undefined;
   #operator: ClientMachine | undefined;
