@@ -32,6 +32,8 @@ export const processStrikes: Strikes<
   move: ({ world, machine, hit }) => {
     // One machine alone: two that have moved may know nobody who can tell one of the other.
     if (world.machines.some((other) => other !== machine && other.hasMoved)) return undefined;
+    // M5 is about a member with data. An empty one waits to be dialled where it was added.
+    if (!machine.hasKnownMembers) return undefined;
     hit();
     machine.hold();
     machine.crash("kill");

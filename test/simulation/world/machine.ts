@@ -42,6 +42,8 @@ export class Machine {
   isRetired = false;
   /** Why its member refuses to go on with this disk: names of errors, the outermost first. */
   refusal: string | undefined;
+  /** Whether it has ever known the members, to whom it could announce another address. */
+  hasKnownMembers: boolean;
   readonly #world: World;
   readonly #random: SeededRandom;
   readonly #bootstrap: Bootstrap;
@@ -57,6 +59,7 @@ export class Machine {
     this.memberId = toMemberId(bootstrap.memberId);
     this.name = `m${place + 1}`;
     this.#bootstrap = bootstrap;
+    this.hasKnownMembers = bootstrap.initialCluster !== undefined;
     this.place = place;
     this.#world = world;
     const random = world.random.split(`machine ${place}`);

@@ -80,6 +80,7 @@ export class MemberProcess implements ObservedProcess {
     this.#timers = new ProcessTimers(world.scheduler, machine.clock, {
       onRan: () => {
         if (this.#parts === undefined) return;
+        machine.hasKnownMembers ||= this.state.members.members.length > 0;
         this.#measureHoldBack(this.#parts.member);
         world.observer.stepped(this);
       },
