@@ -40,6 +40,20 @@ export const serviceSchedules: readonly Schedule[] = [
     },
   },
   {
+    name: "a majority restarts without the others, and gets its first user",
+    rows: ["V1"],
+    plan: { workloads: [] },
+    script: async (stage) => {
+      const { away, client } = await stage.cast();
+      const { present } = stage.world;
+      for (const machine of present) stage.kill(machine);
+      stage.up(...present.filter((machine) => machine !== away));
+      await stage.insist("a write", () => client.put("restarted", ""));
+      await client.auth.userAdd({ name: "root", options: { noPassword: true } });
+      stage.up(away);
+    },
+  },
+  {
     name: "a lease is revoked whose keys have moved, after a member has restarted",
     rows: ["L5"],
     plan: { workloads: [] },

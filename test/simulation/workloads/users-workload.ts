@@ -101,12 +101,6 @@ async function administrate(
 
 async function isDone(call: () => Promise<unknown>): Promise<boolean> {
   const made = ["user-exists", "role-exists"];
-  try {
-    const result = await attempt(call, [...made, ...behind]);
-    return result.kind === "done" || made.includes(result.error.code);
-  } catch (error) {
-    // The first user is refused until the member has heard from all others since its start.
-    if (String(error).includes("cannot be reached, and its release is unknown")) return false;
-    throw error;
-  }
+  const result = await attempt(call, [...made, ...behind]);
+  return result.kind === "done" || made.includes(result.error.code);
 }
