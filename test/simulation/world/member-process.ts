@@ -66,7 +66,7 @@ export class MemberProcess implements ObservedProcess {
   readonly #ownFiles: FileSystem;
   #parts: Parts | undefined;
   #isAlive = true;
-  /** Since when it leads and has staged more than it may. */
+  /** The time since which it has led with more staged than it may. */
   #fullSinceMillis: number | undefined;
 
   constructor(machine: Machine, world: World, options: ProcessOptions) {
