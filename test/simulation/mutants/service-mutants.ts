@@ -324,6 +324,16 @@ export const serviceMutants: readonly Mutant[] = [
     replace: "&& this.#isFollowed(monotonicMillis) && false)",
   },
   {
+    name: "new-owner-copies-nothing",
+    needsSeeds: true,
+    focus: "routers",
+    row: "R11",
+    fault: "does not ask a former owner for its admitted series",
+    file: "packages/aggregator/src/replication/inheritance.ts",
+    find: "if (Math.abs(leftMillis) > exceededMillis)",
+    replace: "if (true)",
+  },
+  {
     name: "empty-replica-leads-at-once",
     focus: "routers",
     row: "R7",

@@ -118,13 +118,17 @@ export class Isolation {
     this.sinceMillis = Math.min(this.sinceMillis, millis);
   }
 
-  #checkNewOwner({ name, asked }: AggregatorReplica): void {
-    const nowMillis = new SimClock(this.#world.scheduler).wallMillis();
+  #checkNewOwner({ name, asked, machine }: AggregatorReplica): void {
+    const { scheduler } = this.#world;
+    const nowMillis = new SimClock(scheduler).wallMillis();
+    // A process that has never read anything has been without the store since its start.
+    const hasNeverRead = machine !== undefined && machine.readMillis === machine.startedMillis;
+    const pastMillis = hasNeverRead ? scheduler.nowMillis - machine.startedMillis : lookMillis;
     const instanceOf = (id?: string) => this.#placement?.instances.find((each) => each.id === id);
     for (const { source, cutoverMillis } of instanceOf(name)?.shards ?? []) {
       const former = instanceOf(source)?.shardSet;
       if (former === undefined || asked.has(former)) continue;
-      if (Math.abs(nowMillis - cutoverMillis) <= lookMillis)
+      if (nowMillis - pastMillis <= cutoverMillis && cutoverMillis <= nowMillis + lookMillis)
         this.unpreparedMillis.add(cutoverMillis);
     }
   }

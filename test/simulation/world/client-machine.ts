@@ -14,6 +14,7 @@ export class ClientMachine {
    * its start.
    */
   readMillis: number;
+  readonly startedMillis: number;
   readonly #clock: SimClock;
   readonly #world: World;
   #openChannel: ((endpoint: string) => Channel) | undefined;
@@ -21,7 +22,7 @@ export class ClientMachine {
   constructor(name: string, endpoints: readonly string[], world: World) {
     this.name = name;
     this.#world = world;
-    this.readMillis = world.scheduler.nowMillis;
+    this.readMillis = this.startedMillis = world.scheduler.nowMillis;
     const random = world.random.split(`client ${name}`);
     this.#clock = new SimClock(world.scheduler, { rate: world.drawRate(random) });
     this.timers = new ProcessTimers(world.scheduler, this.#clock, {
