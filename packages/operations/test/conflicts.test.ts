@@ -178,3 +178,16 @@ test("a label that a reader only writes is not supposed, unless the series are s
   const seen = checkRules(inNamespace(rules), [joined], { isSeen: () => true });
   assert.equal(seen.conflicts.length, 1);
 });
+
+test("a label that a join copies is not supposed, unless the series are seen to have it", () => {
+  const joined = (selector: string) =>
+    placed(`sum by (workload) (${selector} * on (pod) group_left (workload) owner)`);
+  const mirrored = placed("sum by (workload) (owner * on (pod) group_right (workload) a)");
+  const rules = rulesOf("{ name: r, match: a, without: [node] }");
+  assert.deepEqual(find([joined("a"), mirrored], rules), []);
+  assert.deepEqual(find([joined("a")], rulesOf("{ name: r, match: a, by: [pod] }")), []);
+  assert.deepEqual(find([joined("a")], rulesOf(pods))[0]?.labels, ["pod"]);
+  assert.equal(find([joined('a{workload=~"$workload"}')], rules).length, 1);
+  const seen = checkRules(inNamespace(rules), [joined("a")], { isSeen: () => true });
+  assert.equal(seen.conflicts.length, 1);
+});

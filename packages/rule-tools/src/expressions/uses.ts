@@ -68,7 +68,7 @@ export interface Use {
    * collide.
    */
   readonly overwrittenLabels: readonly string[];
-  /** Labels that `label_replace` or `label_join` writes, and does not read. */
+  /** Labels that `label_replace`, `label_join` or a join writes, and does not read. */
   readonly madeLabels?: readonly string[];
   readonly timing?: Timing;
   /**
@@ -350,7 +350,9 @@ class Walk {
       linear.includes(operator) &&
       node.getChild("FillModifier") === null &&
       !copied.some((label) => label.includes(variableName));
-    const many = through(overwriting(joined, copied), ["sum"], `"${operator}"`);
+    const madeLabels = [...(joined.madeLabels ?? []), ...copied];
+    const copying = alsoReading({ ...joined, madeLabels }, matched);
+    const many = through(overwriting(copying, copied), ["sum"], `"${operator}"`);
     this.visit(left, isLinear("GroupLeft", ["*", "/"]) ? many : each);
     this.visit(right, isLinear("GroupRight", ["*"]) ? many : each);
   }
