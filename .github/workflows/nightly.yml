@@ -75,8 +75,8 @@ jobs:
         run: |
           go -C test/nightly/collector build -o "$RUNNER_TEMP/otelcol" .
           echo "OTELCOL_BINARY=$RUNNER_TEMP/otelcol" >> "$GITHUB_ENV"
-      - name: Build Prometheus 3, which judges alerts
-        if: contains(matrix.command, 'PROMETHEUS3_BINARY')
+      - name: Build Prometheus 3, which judges alerts and suggested rules
+        if: contains(matrix.command, 'PROMETHEUS3_BINARY') || matrix.command == 'npm test -- nightly'
         env:
           CGO_ENABLED: "0"
           GOFLAGS: -mod=mod
@@ -87,6 +87,7 @@ jobs:
           cp -r --no-preserve=mode "$(go mod download -json github.com/prometheus/prometheus@v0.316.0 | jq -r .Dir)" prometheus
           cd prometheus
           go build -tags remove_all_sd -o /tmp/prometheus3 ./cmd/prometheus
+          echo "PROMETHEUS3_BINARY=/tmp/prometheus3" >> "$GITHUB_ENV"
       - name: Install Helm and the API server, which judge the chart, and Traefik
         if: matrix.command == 'npm test -- nightly'
         run: |
@@ -120,7 +121,7 @@ jobs:
         run: |
           "$CONDA/bin/conda" create --yes --prefix "$RUNNER_TEMP/consul" --override-channels --channel conda-forge consul=1.7.3
           echo "CONSUL_BINARY=$RUNNER_TEMP/consul/bin/consul" >> "$GITHUB_ENV"
-      - run: sudo --preserve-env=PATH,VMAGENT_BINARY,VICTORIA_METRICS_BINARY,OTELCOL_BINARY,KUBERNETES_BINARIES,TRAEFIK_BINARY,CONSUL_BINARY,PUBLIC_METRICS,PUBLIC_MIXINS,PUBLIC_ALERTS ${{ matrix.command }}
+      - run: sudo --preserve-env=PATH,PROMETHEUS3_BINARY,VMAGENT_BINARY,VICTORIA_METRICS_BINARY,OTELCOL_BINARY,KUBERNETES_BINARIES,TRAEFIK_BINARY,CONSUL_BINARY,PUBLIC_METRICS,PUBLIC_MIXINS,PUBLIC_ALERTS ${{ matrix.command }}
       - name: Keep the timeline and the logs of a bad day
         if: failure() && (contains(matrix.command, 'bad-day') || contains(matrix.command, 'ordinary-days'))
         uses: actions/upload-artifact@v7
