@@ -101,8 +101,7 @@ function bare(name: string, labels: Iterable<string>): Metric {
  */
 function satisfying(matchers: readonly LabelMatcher[], model: Metric): Metric {
   const values = new Map(model.labels.map(({ name, value }) => [name, value]));
-  for (const { label } of matchers) {
-    const own = matchers.filter((each) => each.label === label);
+  for (const [label, own] of Map.groupBy(matchers, (each) => each.label)) {
     const found = [labelOf(model, label), ...own.flatMap(guessesFor), "x", "0", ""].find((value) =>
       own.every((each) => each.matches(value)),
     );
