@@ -8,7 +8,7 @@ import type { Matrix } from "../prometheus.ts";
 import { type Delay, judgeAges, judgeSamples } from "./deliveries.ts";
 import { rulesOf } from "./rules.ts";
 import { judgeTotals, type TotalsOptions } from "./totals.ts";
-import { type Excuse, type Fault, judgeAlert, judgeRate } from "./verdicts.ts";
+import { type Excuse, excusesOfGap, type Fault, judgeAlert, judgeRate } from "./verdicts.ts";
 
 /** The value for a second, or none. */
 type Series = (second: number) => number | undefined;
@@ -307,6 +307,29 @@ describe("the rules", () => {
       {
         "a gap that is filled twice": [600, true],
         "a gap that is filled before it ends": [300, false],
+      },
+    );
+    // Pods are away from 100 s to 140 s, and a range has four windows.
+    check<readonly [results: Series, share: number, isHindsight?: boolean]>(
+      ([results, share, isHindsight = true]) => {
+        const gap = { beginMillis: 100_000, endMillis: 140_000, share, hasIncident: false };
+        const lengths = { scrapeMillis: 10_000, windowMillis: 10_000, rangeMillis: 40_000 };
+        const sides = [matrixOf(steady), matrixOf(results)] as const;
+        return judgeRate(ruleOf("job:requests:rate"), sides, times, {
+          ...terms,
+          excuses: excusesOfGap(gap, lengths),
+          isHindsight,
+        });
+      },
+      {
+        "a window of all pods that counts twice in their gap": [off(127, 130), 1],
+        "a window of half the pods that counts twice in their gap": [off(114, 130), 0.5],
+      },
+      {
+        "two windows that count twice in a gap": [off(150, 100), 1],
+        "a window of all pods that counts twice in a gap of half": [off(125, 100), 0.5],
+        "a window that counts twice before there is a companion": [off(125, 100), 1, false],
+        "a window that counts twice before a gap": [except(steady, 80, 80, () => 125), 1],
       },
     );
     // Only an earlier incident shows the rate that the pods have in the gap.

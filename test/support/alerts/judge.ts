@@ -15,7 +15,7 @@ import { judgeSamples } from "./deliveries.ts";
 import { Fleet, podCount } from "./fleet.ts";
 import { ruleFileOf, rulesOf } from "./rules.ts";
 import { judgeTotals } from "./totals.ts";
-import { compare, type Excuse, type Fault, type Span, timesOf } from "./verdicts.ts";
+import { compare, type Excuse, excusesOfGap, type Fault, type Span, timesOf } from "./verdicts.ts";
 
 export interface JudgeOptions {
   /** The program of both Prometheus servers. */
@@ -179,31 +179,22 @@ export class Judge implements AsyncDisposable {
     this.#movesMillis.push(atMillis);
   }
 
-  /**
-   * Fails the scrapes of some pods until the result is disposed of. Rates may lack their share for
-   * one range, and then have it twice for as long as the pods were hidden.
-   */
+  /** Fails the scrapes of some pods until the result is disposed of. */
   hidePods(count: number): Disposable {
     const beginMillis = Date.now();
     this.fleet.unreachable = count;
     return {
       [Symbol.dispose]: () => {
         this.fleet.unreachable = 0;
-        const endMillis = Date.now() + this.#lagMillis + this.#options.rangeSeconds * 1_000;
-        this.#excuses.push({
-          beginMillis,
-          endMillis,
-          lower: 1 - count / podCount,
-          upper: 1.1,
-          isGap: true,
-          hasIncident: this.fleet.hadIncident(beginMillis, Date.now()),
-        });
-        this.#excuses.push({
-          beginMillis: Date.now(),
-          endMillis: endMillis + (Date.now() - beginMillis) + this.#lagMillis,
-          lower: 1,
-          upper: 1.1 + count / podCount,
-        });
+        const endMillis = Date.now();
+        const hasIncident = this.fleet.hadIncident(beginMillis, endMillis);
+        const gap = { beginMillis, endMillis, share: count / podCount, hasIncident };
+        const times = {
+          scrapeMillis: this.#options.scrapeSeconds * 1_000,
+          windowMillis: this.#advice.intervalSeconds * 1_000,
+          rangeMillis: this.#options.rangeSeconds * 1_000,
+        };
+        this.#excuses.push(...excusesOfGap(gap, times));
       },
     };
   }

@@ -37,6 +37,15 @@ export interface Excuse extends Span {
    * another incident, since a further gap can last until it ends.
    */
   readonly hasIncident?: boolean;
+  /** Whether it excuses no live evaluation. @default false */
+  readonly isOnlyInHindsight?: boolean;
+}
+
+/** A time in which the scrapes of some pods failed. */
+export interface Gap extends Span {
+  /** The share of the pods. */
+  readonly share: number;
+  readonly hasIncident: boolean;
 }
 
 export interface Terms {
@@ -64,6 +73,37 @@ export interface Trial extends Terms {
 type Sides<T> = readonly [raw: T, results: T];
 
 const tolerance = 0.05;
+
+/**
+ * Rates may lack the pods' share for one range, and then have it twice for as long as the gap
+ * lasted. In hindsight a companion has filled the gap, and `rate()` may count one window of it
+ * twice.
+ */
+export function excusesOfGap(
+  { beginMillis, endMillis, share, hasIncident }: Gap,
+  times: Readonly<Record<"scrapeMillis" | "windowMillis" | "rangeMillis", number>>,
+): readonly Excuse[] {
+  const { scrapeMillis, windowMillis, rangeMillis } = times;
+  const lagMillis = windowMillis + scrapeMillis;
+  const lastMillis = endMillis + lagMillis + rangeMillis;
+  return [
+    { beginMillis, endMillis: lastMillis, lower: 1 - share, upper: 1.1, isGap: true, hasIncident },
+    {
+      beginMillis: endMillis,
+      endMillis: lastMillis + (endMillis - beginMillis) + lagMillis,
+      lower: 1,
+      upper: 1.1 + share,
+    },
+    {
+      // A companion begins with the last scrape that succeeded.
+      beginMillis: beginMillis - scrapeMillis,
+      endMillis,
+      lower: 1,
+      upper: 1 + tolerance + (share * windowMillis) / rangeMillis,
+      isOnlyInHindsight: true,
+    },
+  ];
+}
 
 /** The times at which any series of a selector has a sample. */
 export async function timesOf(side: Prometheus, selector: string): Promise<Set<number>> {
@@ -157,7 +197,8 @@ export function judgeRate(
   { stepMillis, lagMillis, excuses, isHindsight }: Terms & { readonly isHindsight?: boolean },
 ): { faults: Fault[]; note: string } {
   const excusesAt = (at: number): readonly Excuse[] =>
-    excuses.filter(({ metric = "", beginMillis, endMillis }) => {
+    excuses.filter(({ metric = "", beginMillis, endMillis, isOnlyInHindsight }) => {
+      if (isOnlyInHindsight === true && isHindsight !== true) return false;
       return at >= beginMillis && at <= endMillis && rule.expr.includes(metric);
     });
   // While a rate changes, the result may have any value that the raw rate had just then.
