@@ -34,6 +34,7 @@ const pausedLeader: Trouble = (random) => {
       program.signal("SIGSTOP");
       await wait(seconds);
       program.signal("SIGCONT");
+      noteReturn(day);
       await wait(leadSeconds);
     },
   };
@@ -50,6 +51,7 @@ const isolatedLeader: Trouble = (random, { all }) => {
         using _cut = day.network.shape(between([leader], [...all, operator]), { loss: 1 });
         await wait(seconds);
       }
+      noteReturn(day);
       await day.probe(leader, "/readyz");
       await wait(leadSeconds);
     },
@@ -161,6 +163,11 @@ export const troublesOfLeader: Readonly<Record<string, Trouble>> = {
 /** Says that a leader is about to be lost. */
 export function failOver(day: Day): void {
   holdUp(day, extraSeconds.failover);
+}
+
+/** Says that a replica is back. Only a sender that writes to each replica has a backlog for it. */
+function noteReturn(day: Day): void {
+  if (day.hosts.balanced.length === 0) holdUp(day, extraSeconds.backlog, { only: "result" });
 }
 
 async function delay(day: Day, replicas: readonly string[], seconds: number): Promise<void> {

@@ -19,6 +19,7 @@ export const defaultSeconds = { lateness: 15, originalsDelay: 0.5, leaderTtl: 10
 export const extraSeconds = {
   resign: 5,
   failover: defaultSeconds.leaderTtl + defaultSeconds.retry,
+  backlog: 15,
 };
 const lookMillis = 100;
 
