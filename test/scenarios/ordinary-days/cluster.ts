@@ -143,6 +143,7 @@ export class Cluster {
       ETCDCTL_CACERT: credentials.file("client-ca.crt"),
       ETCDCTL_CERT: credentials.file(`${user}.crt`),
       ETCDCTL_KEY: credentials.file(`${user}.key`),
+      CONSUL_HTTP_TOKEN: credentials.loginOf("web"),
       GOMAXPROCS: "1",
     };
   }
