@@ -3,13 +3,16 @@ import { test } from "node:test";
 import { compare, type Felt, isPerfect } from "./compare.ts";
 
 const felt = (fields: Partial<Felt> = {}): Felt => {
-  return { shares: {}, gone: {}, lost: [], blamed: [], blind: [], ...fields };
+  return { shares: {}, hosts: {}, gone: {}, lost: [], blamed: [], blind: [], ...fields };
 };
 const share = (percent: number): Felt => felt({ shares: { "proxy reads": percent } });
 const gone = (seconds: number, isGone = true): Felt =>
   felt({ gone: { lock: { seconds, isGone } } });
 const lost = felt({ lost: ["lock"] });
 const blamed = felt({ blamed: ["c1"] });
+const blamedWith = (percent: number, host = "c1"): Felt => {
+  return { ...share(percent), hosts: { "proxy reads": host }, blamed: ["c1"] };
+};
 const blind = felt({ blind: ["the doctor saw nothing"] });
 const stuck = { stuck: "never ready" };
 
@@ -25,6 +28,10 @@ for (const [what, subject, peer, fails] of [
   ["a loss where the other has none", lost, felt(), true],
   ["a loss on both", lost, lost, false],
   ["blame where the other has none", blamed, felt(), true],
+  ["blame of a client that gets under half on both", blamedWith(45), share(49), false],
+  ["blame of a client that gets half on the other", blamedWith(45), share(50), true],
+  ["blame of a client that gets half on the subject", blamedWith(50), share(10), true],
+  ["blame beside another host's client that gets little", blamedWith(20, "c2"), share(20), true],
   ["blame on both", blamed, blamed, false],
   ["a subject that alone does not get going", stuck, felt(), true],
   ["a subject that gets going no more than the other", stuck, stuck, false],

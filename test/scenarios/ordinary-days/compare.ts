@@ -15,6 +15,8 @@ export interface Gone {
 export interface Felt {
   /** The percentage that succeeded, of each modest client's reads and of its writes. */
   readonly shares: Readonly<Record<string, number>>;
+  /** The host of the client behind each share. */
+  readonly hosts: Readonly<Record<string, string>>;
   readonly gone: Readonly<Record<string, Gone>>;
   /** The living locks and instances that were lost. */
   readonly lost: readonly string[];
@@ -31,6 +33,8 @@ export type Outcome = Felt | { readonly stuck: string };
 const margins = { sharePoints: 10, goneFactor: 2, goneSeconds: 10 };
 /** What needs no comparison, if also nothing living was lost and nobody was blamed. */
 const perfect = { share: 95, goneSeconds: 20 };
+/** A client that gets a lower share in both plays does ask more than a member can do. */
+const overtaxedShare = 50;
 
 export function isPerfect(outcome: Outcome): boolean {
   if ("stuck" in outcome) return false;
@@ -71,9 +75,17 @@ function findWorse(subject: Felt, peer: Felt): string[] {
   }
   if (subject.lost.length > 0 && peer.lost.length === 0)
     worse.push(`it loses the living ${subject.lost.join(", ")}`);
-  if (subject.blamed.length > 0 && peer.blamed.length === 0)
-    worse.push(`the doctor blames the modest clients on ${subject.blamed.join(", ")}`);
+  const wronged = subject.blamed.filter((host) => !asksTooMuch(host, subject, peer));
+  if (wronged.length > 0 && peer.blamed.length === 0)
+    worse.push(`the doctor blames the modest clients on ${wronged.join(", ")}`);
   return worse;
+}
+
+function asksTooMuch(host: string, subject: Felt, peer: Felt): boolean {
+  return Object.entries(subject.shares).some(([name, share]) => {
+    const best = Math.max(share, peer.shares[name] ?? 100);
+    return subject.hosts[name] === host && best < overtaxedShare;
+  });
 }
 
 export function describeShare(share: number): string {

@@ -160,5 +160,6 @@ async function play(options: PlayOptions): Promise<Outcome> {
   turns.waiting.shift()?.();
   const file = `${options.logFolder}/outcome.json`;
   if (existsSync(file)) return JSON.parse(readFileSync(file, "utf8")) as Outcome;
-  return { shares: {}, gone: {}, lost: [], blamed: [], blind: ["the rig has crashed"] };
+  const blind = ["the rig has crashed"];
+  return { shares: {}, hosts: {}, gone: {}, lost: [], blamed: [], blind };
 }

@@ -24,6 +24,7 @@ export function offersOf(journal: Journal, { instances }: Plan): Offer[] {
 
 export function measure(journal: Journal, plan: Plan, { begin, dusk, end }: Times): Felt {
   const shares: Record<string, number> = {};
+  const hosts: Record<string, string> = {};
   const gone: Record<string, Gone> = {};
   const lost: string[] = [];
   const blind: string[] = [];
@@ -40,6 +41,7 @@ export function measure(journal: Journal, plan: Plan, { begin, dusk, end }: Time
       });
       const served = since(client.name, calls).filter(({ error }) => error === undefined);
       shares[`${client.name} ${kind}`] = (100 * served.length) / Math.max(1, calls.length);
+      hosts[`${client.name} ${kind}`] = client.host;
     }
   }
 
@@ -68,5 +70,5 @@ export function measure(journal: Journal, plan: Plan, { begin, dusk, end }: Time
   const blamed = modestHosts.filter((host) => texts.some((text) => text.includes(addressOf(host))));
   for (const { host, error } of journal.of("rig", "unharmed"))
     blind.push(`the trouble missed ${host}: ${error}`);
-  return { shares, gone, lost, blamed, blind };
+  return { shares, hosts, gone, lost, blamed, blind };
 }
