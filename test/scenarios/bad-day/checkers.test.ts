@@ -13,7 +13,6 @@ import { patroni } from "./witnesses/patroni.ts";
 import { reports } from "./witnesses/reports.ts";
 import { rights } from "./witnesses/rights.ts";
 import { services } from "./witnesses/services.ts";
-import { watches } from "./witnesses/watches.ts";
 import type { Witness } from "./witnesses/witness.ts";
 
 const hosts = { ...hostsOf(3), all: ["h1"] };
@@ -90,34 +89,6 @@ test("a lock may be vacant for one more TTL with each further member that is kil
   assert.match(await vacant(36_000, 9_000, 9_001), /nobody owned it for 36/);
   assert.equal(await vacant(36_000, 9_000, 18_000), "");
   assert.match(await vacant(46_000, 9_000, 18_000), /nobody owned it for 46/);
-});
-
-test("a lock may be vacant for as much longer as a member is slow", async () => {
-  const slow = { source: "rig", host: "m3", how: "slow" };
-  const records = [
-    { ...slow, kind: "impaired", at: 1_000 },
-    { ...slow, kind: "recovered", at: 76_000 },
-  ];
-  const owns = { kind: "owns", at: 77_000, token: 1 };
-  assert.equal(await judge(lock, records, 109_000), "");
-  assert.match(await judge(lock, records, 111_000), /nobody owned it for 111/);
-  assert.match(await judge(lock, [...records, owns], 113_000), /nobody owned it for 36/);
-});
-
-test("only a watch at the slow member may be silent, and only while that is slow", async () => {
-  const isRejected = async (memberId: string, end: number): Promise<boolean> => {
-    const rig = { source: "rig", host: "m3", how: "slow" };
-    const records = [
-      { ...rig, kind: "has the id", memberId: "3" },
-      { ...rig, kind: "impaired", at: 1_000 },
-      { kind: "event", at: 2_000, revision: 1, memberId },
-      { ...rig, kind: "recovered", at: 76_000 },
-    ];
-    return /the watcher on h1 got no event/.test(await judge(watches, records, end));
-  };
-  assert.ok(await isRejected("1", 77_000));
-  assert.ok(!(await isRejected("3", 100_000)));
-  assert.ok(await isRejected("3", 102_000));
 });
 
 test("a dead service may not stay longer because of further kills, with a data directory or without", async () => {

@@ -70,13 +70,6 @@ export class History {
       .filter(({ at }, index, kills) => at - (kills[index - 1]?.at ?? -Infinity) > 1_000);
   }
 
-  /** The time within a span in which any of these hosts was slow. */
-  slowMillis(hosts: readonly string[], span: Span): number {
-    return this.spans((state) => hosts.some((host) => state(host).includes("slow")))
-      .map(({ begin, end }) => Math.min(end, span.end) - Math.max(begin, span.begin))
-      .reduce((sum, millis) => sum + Math.max(0, millis), 0);
-  }
-
   /** The longest spans of the day in which a condition holds. */
   spans(holds: (state: State) => boolean): Span[] {
     const changes = this.journal.of<{ how: Impairment }>("rig", "impaired", "recovered");

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -25,9 +24,7 @@ func watch(args []string) {
 			for _, event := range response.Events {
 				pair := event.Kv
 				next = pair.ModRevision + 1
-				seen := fields{"key": string(pair.Key), "value": string(pair.Value), "revision": pair.ModRevision}
-				seen["memberId"] = fmt.Sprint(response.Header.MemberId)
-				record("event", seen, nil)
+				record("event", fields{"key": string(pair.Key), "value": string(pair.Value), "revision": pair.ModRevision}, nil)
 			}
 		}
 		cancel()

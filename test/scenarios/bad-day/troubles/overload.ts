@@ -36,10 +36,7 @@ export const overloadTroubles: Readonly<Record<string, Trouble>> = {
     const host = random.pick(members);
     return {
       says: `${host} gets a tenth of its processor time for ${seconds} s`,
-      play: async (day) => {
-        await noteMemberId(day, host);
-        await slowDown(day, [host]);
-      },
+      play: (day) => slowDown(day, [host]),
     };
   },
   "slow-members": (_random, { members }) => ({
@@ -47,13 +44,6 @@ export const overloadTroubles: Readonly<Record<string, Trouble>> = {
     play: (day) => slowDown(day, members),
   }),
 };
-
-/** Lets the checkers tell which responses have come from this host. */
-async function noteMemberId(day: Day, host: string): Promise<void> {
-  await using client = day.connect([host]);
-  const { header } = await client.maintenance.status({});
-  day.journal.note(host, "has the id", { memberId: String(header?.memberId) });
-}
 
 async function slowDown(day: Day, hosts: readonly string[]): Promise<void> {
   const pids = hosts.map((host) => day.programOf(host).pid ?? NaN);

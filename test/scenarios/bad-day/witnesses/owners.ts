@@ -11,11 +11,9 @@ import { runClient, script, type Witness } from "./witness.ts";
 
 /**
  * A dead owner's lease has to end, and each new leader of the store grants it its whole TTL again.
- * etcd's clients hold up the queue while they wait for a slow member, also on etcd.
  */
 function vacancyMaxMillis(history: History, vacancy: Span): number {
-  const seconds = (1 + Math.max(1, history.elections(vacancy).length)) * ttlSeconds + 15;
-  return seconds * 1_000 + history.slowMillis(history.hosts.members, vacancy);
+  return ((1 + Math.max(1, history.elections(vacancy).length)) * ttlSeconds + 15) * 1_000;
 }
 
 export const lock = owners("lock", 2);

@@ -2,7 +2,7 @@
  * etcd's Go client watches the registers from each host. Events come in order, once and without a
  * gap (W1 to W3), are those that were written (W7), and keep coming (W11).
  */
-import { type History, silences, type Span } from "../history.ts";
+import { type History, silences } from "../history.ts";
 import { type Entry, type Finding } from "../journal.ts";
 import { goProgram } from "../prepare.ts";
 import { operationsOf } from "./registers.ts";
@@ -13,8 +13,6 @@ interface Told extends Entry {
   readonly revision: number;
   readonly key?: string;
   readonly value?: string;
-  /** The member that has sent an event. */
-  readonly memberId?: string;
 }
 
 /**
@@ -43,27 +41,12 @@ export const watches: Witness = {
       ...history.hosts.clients.flatMap((host) => {
         const own = told.filter((each) => each.host === host);
         const what = `the watcher on ${host} got no event`;
-        const limit = (silence: Span): number => {
-          return silenceMaxMillis + millisAtSlowMember(history, own, silence);
-        };
-        const late = silences(own, history.served([host]), limit, what);
+        const late = silences(own, history.served([host]), silenceMaxMillis, what);
         return [...checkStream(history, own, known), ...late];
       }),
     ];
   },
 };
-
-/**
- * The part of a silence in which the sender of the last event was slow. etcd's client keeps its
- * watch at such a member, also on etcd.
- */
-function millisAtSlowMember(history: History, stream: readonly Told[], silence: Span): number {
-  const last = stream.findLast(({ at }) => at <= silence.begin);
-  const member = history.journal
-    .of<{ memberId: string }>("rig", "has the id")
-    .find(({ memberId }) => memberId === last?.memberId);
-  return member === undefined ? 0 : history.slowMillis([member.host], silence);
-}
 
 function checkAgreement(reports: readonly Told[]): Finding[] {
   const [first] = reports;
