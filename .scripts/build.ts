@@ -43,7 +43,7 @@ const stamp: Plugin = {
   },
 };
 
-const { quoratectl, ...servers } = programs;
+const { quorate, quoratectl, ...servers } = programs;
 
 const forNode: BuildOptions = {
   platform: "node",
@@ -84,31 +84,40 @@ const forServers: BuildOptions = {
   },
 };
 
+/** The shortest commands come with the start. */
+const forCommands = alone({ quoratectl }, /ctl.src.(keys.(get|put|del)|lease.lease)\.ts$/);
+
+/** A member that restarts is missed by its cluster. */
+const forMember = alone({ quorate }, /server.src.(self-healing|node.node-surroundings)\.ts$/);
+
 /**
- * A short command spends most of its time on loading. Built alone, `quoratectl` starts from one file
- * where the shared chunks would be dozens. It is CommonJS, because an `import` of one of Node's
- * modules calls all its getters, which load what Node has put off, such as WebCrypto.
+ * A short start is spent mostly on loading. Built alone, a program starts from a few files where the
+ * shared chunks would be dozens. It is CommonJS, because an `import` of one of Node's modules calls
+ * all its getters, which load what Node has put off, such as WebCrypto.
+ *
+ * @param frequent - The modules that most starts import later. They share a file with their imports.
  */
-const forCommands: BuildOptions = {
-  ...forNode,
-  input: { quoratectl },
-  preserveEntrySignatures: "allow-extension",
-  output: {
-    ...forNode.output,
-    format: "cjs",
-    entryFileNames: "[name].cjs",
-    chunkFileNames: "[name]-[hash].cjs",
-    // One other character would make V8 convert the whole file to two bytes for each.
-    charset: "ascii",
-    codeSplitting: {
-      groups: [
-        { name: "start", tags: ["$initial"] },
-        // The shortest commands, with their imports.
-        { name: "frequent", test: /ctl.src.(keys.(get|put|del)|lease.lease)\.ts$/ },
-      ],
+function alone(input: Record<string, string>, frequent: RegExp): BuildOptions {
+  return {
+    ...forNode,
+    input,
+    preserveEntrySignatures: "allow-extension",
+    output: {
+      ...forNode.output,
+      format: "cjs",
+      entryFileNames: "[name].cjs",
+      chunkFileNames: "[name]-[hash].cjs",
+      // One other character would make V8 convert the whole file to two bytes for each.
+      charset: "ascii",
+      codeSplitting: {
+        groups: [
+          { name: "start", tags: ["$initial"] },
+          { name: "frequent", test: frequent },
+        ],
+      },
     },
-  },
-};
+  };
+}
 
 const forBrowsers: BuildOptions = {
   input: { "console/main": `${page}/main.tsx` },
@@ -122,7 +131,7 @@ const forBrowsers: BuildOptions = {
   output: { minify: true, chunkFileNames: "console/[name].js" },
 };
 
-const parts = [forServers, forCommands, forBrowsers];
+const parts = [forServers, forMember, forCommands, forBrowsers];
 if (process.argv.includes("--types"))
   parts.push((await import("./declarations.ts")).declarationsOf(libraries));
 

@@ -22,7 +22,7 @@ export async function launch(name, folder) {
   const { existsSync } = process.getBuiltinModule("node:fs");
   const module = process.getBuiltinModule("node:module");
   const { fileURLToPath } = process.getBuiltinModule("node:url");
-  const isCommonJs = name === "quoratectl";
+  const isCommonJs = name === "quorate" || name === "quoratectl";
   const program = new URL(`${name}.${isCommonJs ? "cjs" : "js"}`, folder);
   if (!existsSync(program)) {
     const clone = fileURLToPath(new URL("..", folder));

@@ -1,10 +1,5 @@
-/** Loaded only when a member needs a new certificate of its own: the library is large. */
 import { KeyObject, webcrypto } from "node:crypto";
 import { isIP } from "node:net";
-
-// The library needs the polyfill while it loads. Chunks of a bundle keep no order of static imports.
-await import("reflect-metadata");
-const x509 = await import("@peculiar/x509");
 
 const algorithm = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" };
 /** A host whose clock is behind by up to this accepts the certificate. */
@@ -15,6 +10,9 @@ export async function createCertificate(
   hosts: readonly string[],
   validMillis: number,
 ): Promise<{ readonly cert: string; readonly key: string }> {
+  // The library is large, and needs the polyfill while it loads.
+  await import("reflect-metadata");
+  const x509 = await import("@peculiar/x509");
   const keys = await webcrypto.subtle.generateKey(algorithm, true, ["sign", "verify"]);
   const { clientAuth, serverAuth } = x509.ExtendedKeyUsage;
   const cert = await x509.X509CertificateGenerator.createSelfSigned({
