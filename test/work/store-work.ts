@@ -12,6 +12,8 @@ const { kv, lease, lock, maintenance, watch } = api.services;
 /** Values are short, since the many cheap tokens of checksums would hide a change in the rest. */
 const keys = { keyPrefix: "key/", keyCount: 100, valueBytes: 16, isSerializable: false };
 const watchers = 100;
+/** More than one slice of a range. */
+const listedKeys = 1_500;
 /** Writes are counted with their commit to the database, which follows within this time. */
 const commitMillis = 500;
 
@@ -49,6 +51,22 @@ export async function countMember(programs: CountedPrograms): Promise<Record<str
     expected += watchers;
   });
   assert.equal(responses, expected, "responses to the watchers");
+
+  for (let begin = 0; begin < listedKeys; begin += 100) {
+    const success = Array.from({ length: 100 }, (_, at) => {
+      const value = { key: Buffer.from(`list/${begin + at}`) };
+      return { request: { case: "requestPut", value } } as const;
+    });
+    await call(kv.txn.path, kv.txn.encodeRequest({ success }));
+  }
+  await programs.pass(commitMillis);
+  const list = api.encodeRangeRequest({
+    key: Buffer.from("list/"),
+    rangeEnd: Buffer.from("list0"),
+  });
+  work["a list of 1,500 keys that is read again"] = await count(4, 1, 0, async () => {
+    assert.equal(api.decodeRangeResponse(await call(kv.range.path, list)).kvs.length, listedKeys);
+  });
   return work;
 }
 

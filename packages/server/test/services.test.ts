@@ -512,6 +512,43 @@ test("the same list has the same pairs until something in it is written or compa
   assert.deepEqual([list(0), list(old)], [[next, old + 3], "refused"]);
 });
 
+test("a list of several slices is shared, unless its range was written while it was read", async () => {
+  const setting = await ServiceSetting.start();
+  const { store } = setting.member.state;
+  fill(setting.member);
+  const finish = (call: RecordedStream) => {
+    while (call.status === undefined) assert.ok(setting.cluster.scheduler.step());
+    return decodeRangeResponse(messageOf(call));
+  };
+  const overtaken = setting.call(kv.range, wholeRange);
+  const write = store.beginWrite();
+  write.put("key00000", Buffer.from("new"), 0n);
+  write.end();
+  assert.equal(finish(overtaken).header?.revision, store.currentRevision - 1);
+  const read = finish(setting.call(kv.range, wholeRange));
+  assert.equal(Buffer.from(read.kvs[0]?.value ?? []).toString(), "new");
+  const shared = setting.call(kv.range, wholeRange);
+  assert.equal(shared.status, "ok", "it needs no slices");
+  assert.deepEqual(finish(shared), read);
+});
+
+test("shared lists stay within their memory, and a new one displaces only the oldest", async () => {
+  const setting = await ServiceSetting.start();
+  const write = setting.member.state.store.beginWrite();
+  for (let at = 0; at < 1_500; at++) write.put(`key${at}`, Buffer.alloc(1_000), 0n);
+  write.end();
+  // Each request has 1.5 MB of pairs, so two fit.
+  const isShared = (end: string): boolean => {
+    const range = { key: Buffer.from("key"), rangeEnd: Buffer.from(end), serializable: true };
+    const call = setting.call(kv.range, encodeRangeRequest(range));
+    const isDone = call.status === "ok";
+    while (call.status === undefined) assert.ok(setting.cluster.scheduler.step());
+    return isDone;
+  };
+  assert.deepEqual(["x", "y", "x", "z"].map(isShared), [false, false, true, false]);
+  assert.deepEqual(["y", "z", "x"].map(isShared), [true, true, false]);
+});
+
 test("a range in slices is complete even if a compaction overtakes it", async () => {
   const setting = await ServiceSetting.start();
   const { store } = setting.member.state;

@@ -7,11 +7,11 @@ import { checkRangeRequest } from "@quorate/state-machine";
 import { checkCall, checkRangePermission } from "../calls.ts";
 import { composePointResponse, composeRangeResponse } from "./range-response.ts";
 import { readPointRequest, type PointRequest } from "./range-request.ts";
-import { readInSlices } from "./range-slices.ts";
+import { type ReadList, readInSlices } from "./range-slices.ts";
 import { admitRead, postponeRead } from "./read-turn.ts";
 import type { ServiceContext } from "../service-context.ts";
 import { recordRange } from "../service-meter.ts";
-import { SharedLists, type ReadList } from "./shared-lists.ts";
+import { SharedLists } from "./shared-lists.ts";
 import { failureError, learnerError, toStatus } from "../status.ts";
 
 /** The method. */

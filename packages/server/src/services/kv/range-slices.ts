@@ -11,7 +11,6 @@ import { failCall } from "../calls.ts";
 import { composeRangeResponse } from "./range-response.ts";
 import type { ServiceContext } from "../service-context.ts";
 import { recordRange } from "../service-meter.ts";
-import type { ReadList } from "./shared-lists.ts";
 import type { SlicedTask } from "../slice-scheduler.ts";
 import { ServiceError } from "../status.ts";
 
@@ -21,14 +20,23 @@ const keysPerSlice = 1_000;
 const maxPageKeys = 2_000;
 const bytesPerSlice = 4 * 1024 * 1024;
 /** Keys examined in one slice, without their values and with them. */
-const scannedKeysPerSlice = 20_000;
+export const scannedKeysPerSlice = 20_000;
 const scannedValuesPerSlice = 3_000;
+
+/** A response without its header. */
+export interface ReadList {
+  readonly chunks: readonly Uint8Array[];
+  /** How many keys are in it. */
+  readonly pairs: number;
+  /** The store's revision when the read began. */
+  readonly revision: number;
+}
 
 /**
  * Reads a range in slices, so that heartbeats and other calls do not wait for a long one. All
  * slices see the same revision. The first slice runs at once and completes small responses.
  *
- * @param onRead - Called before this returns with a list that needed one slice.
+ * @param onRead - Called with the list when it is complete.
  * @returns false for a single key or a count at the current revision, which need no slices.
  */
 export function readInSlices(
@@ -42,9 +50,7 @@ export function readInSlices(
   const { countOnly, revision } = request;
   const isCurrent = revision <= 0 || revision === state.store.currentRevision;
   if (isCurrent && countOnly) return false;
-  const range = new SlicedRange(context, request, call);
-  context.slices.begin(range);
-  if (range.read !== undefined) onRead(range.read);
+  context.slices.begin(new SlicedRange(context, request, call, onRead));
   return true;
 }
 
@@ -52,11 +58,10 @@ export function readInSlices(
 class SlicedRange implements SlicedTask {
   heldBytes = 0;
   readonly peer: string;
-  /** The list, if it needed one slice. */
-  read: ReadList | undefined;
   readonly #context: ServiceContext;
   readonly #request: RangeRequest;
   readonly #call: UnaryCall;
+  readonly #onRead: (list: ReadList) => void;
   readonly #scannedKeys: number;
   readonly #keys: number;
   readonly #beganMillis: number;
@@ -70,11 +75,17 @@ class SlicedRange implements SlicedTask {
     | "done"
     | undefined;
 
-  constructor(context: ServiceContext, request: RangeRequest, call: UnaryCall) {
+  constructor(
+    context: ServiceContext,
+    request: RangeRequest,
+    call: UnaryCall,
+    onRead: (list: ReadList) => void,
+  ) {
     const isPage = request.limit > 0 && request.limit <= maxPageKeys;
     this.#context = context;
     this.#request = request;
     this.#call = call;
+    this.#onRead = onRead;
     this.peer = call.peer;
     this.#scannedKeys = scannedKeysPerSliceOf(request);
     this.#keys = isPage ? maxPageKeys : keysPerSlice;
@@ -162,17 +173,10 @@ class SlicedRange implements SlicedTask {
   #respond(kvs: readonly Uint8Array[]): void {
     const { headers, member } = this.#context;
     const { revision, more, count } = this.#cursor;
-    if (this.#chunks.length === 0) {
-      const chunks = composeRangeResponse(headers, { header: undefined, kvs, more, count });
-      this.read = { chunks, pairs: kvs.length };
-      this.#call.respond([headers.field(revision, member.term), ...chunks]);
-    } else {
-      this.#append(kvs);
-      // Protobuf allows any order of fields, so the header can precede the pairs.
-      const header = { revision, raftTerm: member.term };
-      const head = composeRangeResponse(headers, { header, kvs: [], more, count });
-      this.#call.respond(head.concat(this.#chunks));
-    }
+    const last = composeRangeResponse(headers, { header: undefined, kvs, more, count });
+    const chunks = this.#chunks.concat(last);
+    this.#call.respond([headers.field(revision, member.term), ...chunks]);
+    this.#onRead({ chunks, pairs: this.#pairs + kvs.length, revision });
     recordRange(this.#context, this.#beganMillis, true);
   }
 

@@ -1,17 +1,11 @@
 import type { RangeRequest } from "@quorate/api";
 import { keyFromBytes, type Key } from "@quorate/mvcc";
 import type { ServiceContext } from "../service-context.ts";
+import { type ReadList, scannedKeysPerSlice } from "./range-slices.ts";
 
 /** Shorter responses are made as quickly as they are found. */
 const minBytes = 4 * 1024;
 const maxBytes = 4 * 1024 * 1024;
-
-/** A response without its header. */
-export interface ReadList {
-  readonly chunks: readonly Uint8Array[];
-  /** How many keys are in it. */
-  readonly pairs: number;
-}
 
 /** When a list was read. */
 interface KeptList extends ReadList {
@@ -27,7 +21,7 @@ interface KeptList extends ReadList {
  */
 export class SharedLists {
   readonly #context: ServiceContext;
-  /** The kept lists, by the bytes of their request. */
+  /** The kept lists, by the bytes of their request; the oldest first. */
   readonly #lists = new Map<Key, KeptList>();
   #bytes = 0;
 
@@ -44,17 +38,24 @@ export class SharedLists {
     return list.chunks;
   }
 
-  /** Keeps what was read at the current revision. */
-  keep(bytes: Key, { chunks, pairs }: ReadList): void {
+  /** Keeps a list in place of the one before, and of the oldest others if it needs their room. */
+  keep(bytes: Key, { chunks, pairs, revision }: ReadList): void {
     const size = chunks.reduce((sum, { length }) => sum + length, bytes.length);
     if (size < minBytes || size > maxBytes) return;
-    if (this.#bytes + size > maxBytes) {
-      this.#lists.clear();
-      this.#bytes = 0;
+    this.#drop(bytes);
+    for (const oldest of this.#lists.keys()) {
+      if (this.#bytes + size <= maxBytes) break;
+      this.#drop(oldest);
     }
-    const { currentRevision: revision, compactRevision } = this.#context.member.state.store;
-    this.#bytes += size - (this.#lists.get(bytes)?.size ?? 0);
+    // It is not above the list's revision, or the last slice would have failed.
+    const { compactRevision } = this.#context.member.state.store;
+    this.#bytes += size;
     this.#lists.set(bytes, { chunks, pairs, size, revision, compactRevision });
+  }
+
+  #drop(bytes: Key): void {
+    this.#bytes -= this.#lists.get(bytes)?.size ?? 0;
+    this.#lists.delete(bytes);
   }
 
   #isCurrent(list: KeptList, { key, rangeEnd, revision }: RangeRequest): boolean {
@@ -66,8 +67,8 @@ export class SharedLists {
     const begin = keyFromBytes(key);
     const end = keyFromBytes(rangeEnd);
     // Looking is cheap beside reading, but not when a page is a small part of its range.
-    const isSame =
-      revision > 0 || store.isUnchangedSince(list.revision, begin, end, 2 * list.pairs);
+    const maxKeys = Math.min(2 * list.pairs, scannedKeysPerSlice);
+    const isSame = revision > 0 || store.isUnchangedSince(list.revision, begin, end, maxKeys);
     if (isSame) list.revision = store.currentRevision;
     return isSame;
   }
