@@ -36,6 +36,11 @@ export function checkViewsOf(checks: readonly Check[]): readonly CheckView[] {
     .sort((one, other) => rankOf(one.health) - rankOf(other.health));
 }
 
+/** The worst check that does not pass. */
+export function problemOf(checks: readonly Check[]): CheckView | undefined {
+  return checkViewsOf(checks.filter(({ status }) => status !== "passing"))[0];
+}
+
 function probeOf({ definition }: Check): string {
   if (definition === undefined) return "";
   const { probe, intervalMillis } = definition;
@@ -69,4 +74,32 @@ export function countsOf(all: readonly Instance[]): HealthCounts {
   const counts = { passing: 0, warning: 0, critical: 0, maintenance: 0 };
   for (const instance of all) counts[healthOf(instance)] += 1;
   return counts;
+}
+
+/** The health of some instances together. */
+export interface Tally {
+  readonly counts: HealthCounts;
+  /** The rank of the worst instance; that of "passing" if there is none. */
+  readonly rank: number;
+  /** The first instance of that rank. */
+  readonly worst: Instance | undefined;
+}
+
+/** Sums up the instances of a service or a node. */
+export function tallyOf(all: readonly Instance[]): Tally {
+  const counts = countsOf(all);
+  const health = worstFirst.find((each) => counts[each] > 0) ?? "passing";
+  return { counts, rank: rankOf(health), worst: all.find((each) => healthOf(each) === health) };
+}
+
+/** Adds up the counts of tallies. */
+export function sumOf(tallies: readonly Tally[]): HealthCounts {
+  const sum = { ...countsOf([]) };
+  for (const { counts } of tallies) {
+    sum.passing += counts.passing;
+    sum.warning += counts.warning;
+    sum.critical += counts.critical;
+    sum.maintenance += counts.maintenance;
+  }
+  return sum;
 }

@@ -1,10 +1,18 @@
 /** The API of the page "Nodes". Lists are sorted with the worst health first. */
 import type { Route } from "@quorate/http";
-import { type Catalog, type Check, hostPortOf, type Node } from "@quorate/registry";
-import type { CatalogPage, CheckView, Health, NodePage, NodeSummary } from "../api.ts";
+import { type Catalog, hostPortOf, type Instance, type Node, worstOf } from "@quorate/registry";
+import type { CatalogPage, Health, NodePage, NodeSummary } from "../api.ts";
 import type { Catalogs } from "./catalogs.ts";
 import { type Endpoints, pageOf, type Query, searchOf } from "./endpoint.ts";
-import { checkViewsOf, countsOf, healthOf, rankOf, worstFirstOf } from "./health.ts";
+import {
+  checkViewsOf,
+  healthOf,
+  problemOf,
+  rankOf,
+  type Tally,
+  tallyOf,
+  worstFirstOf,
+} from "./health.ts";
 import { stateOf } from "./services.ts";
 
 /** The routes of the page "Nodes". */
@@ -31,7 +39,8 @@ function listNodes(catalog: Catalog, query: Query): CatalogPage<NodeSummary> {
         ...Object.entries(definition.meta).map((pair) => pair.join("=")),
       ),
     )
-    .map((each) => ({ ...each, rank: rankOfInstances(catalog, each.node) }))
+    // A healthy node with a failing instance comes early.
+    .map(({ node, health }) => ({ node, health, rank: tallyOn(catalog, node).rank }))
     .sort((one, other) => rankOf(one.health) - rankOf(other.health) || one.rank - other.rank);
   const page = pageOf(found, query);
   const items = page.items.map(({ node }) => summaryOf(catalog, node));
@@ -57,33 +66,36 @@ function showNode(catalog: Catalog, query: Query): NodePage {
 }
 
 function summaryOf(catalog: Catalog, node: Node): NodeSummary {
-  const instances = worstFirstOf(catalog.instancesOn(node.name));
+  const { counts, worst } = tallyOn(catalog, node);
   return {
     name: node.name,
     address: node.definition.address,
     health: healthOfNode(node),
     hasAgent: !node.definition.isExternal,
-    counts: countsOf(instances),
-    problem: problemOf(node.checks) ?? problemOf(instances[0]?.checks ?? []),
+    counts,
+    problem: problemOf(node.checks) ?? problemOf(worst?.checks ?? []),
   };
 }
 
-/**
- * The rank of a node's worst instance, so that a healthy node with a failing service comes early.
- */
-function rankOfInstances(catalog: Catalog, { name }: Node): number {
-  const [worst] = worstFirstOf(catalog.instancesOn(name));
-  return rankOf(worst === undefined ? "passing" : healthOf(worst));
+/** The tallies of each catalog's nodes, by name. A change on a node removes its tally. */
+const tallies = new WeakMap<Catalog, Map<string, Tally>>();
+
+function tallyOn(catalog: Catalog, { name }: Node): Tally {
+  return tallies
+    .getOrInsertComputed(catalog, followNodes)
+    .getOrInsertComputed(name, () => tallyOf(catalog.instancesOn(name)));
+}
+
+function followNodes(catalog: Catalog): Map<string, Tally> {
+  const byNode = new Map<string, Tally>();
+  const onInstance = (...versions: readonly (Instance | undefined)[]): void => {
+    for (const each of versions) if (each !== undefined) byNode.delete(each.node.name);
+  };
+  const onNode = ({ name }: Node): void => void byNode.delete(name);
+  catalog.listen({ onNode, onInstance, onRegistryInstance: onInstance });
+  return byNode;
 }
 
 function healthOfNode({ definition, checks }: Node): Health {
-  if (definition.maintenance !== undefined) return "maintenance";
-  return (
-    checks.map(({ status }) => status).sort((one, other) => rankOf(one) - rankOf(other))[0] ??
-    "passing"
-  );
-}
-
-function problemOf(checks: readonly Check[]): CheckView | undefined {
-  return checkViewsOf(checks).find(({ health }) => health !== "passing");
+  return definition.maintenance === undefined ? worstOf(checks) : "maintenance";
 }

@@ -4,6 +4,7 @@ import { changeMaintenance, changeWeights, instancesWith } from "@quorate/operat
 import { within } from "@quorate/platform";
 import {
   type Catalog,
+  type Check,
   defaultHistoryRoot,
   hostPortOf,
   type Instance,
@@ -17,14 +18,22 @@ import { z } from "zod";
 import type {
   CatalogPage,
   CatalogState,
-  CheckView,
   InstanceView,
   ServiceSummary,
   ServicePage,
 } from "../api.ts";
 import { type Catalogs, largeInstances, leftOutOf } from "./catalogs.ts";
 import { type Endpoints, pageOf, type Query, searchOf } from "./endpoint.ts";
-import { checkViewsOf, countsOf, healthOf, rankOf, worstFirstOf } from "./health.ts";
+import {
+  checkViewsOf,
+  countsOf,
+  healthOf,
+  problemOf,
+  sumOf,
+  type Tally,
+  tallyOf,
+  worstFirstOf,
+} from "./health.ts";
 import { readServiceNames } from "./service-names.ts";
 import { userOf, type Visitor } from "./visitor.ts";
 
@@ -97,25 +106,40 @@ export function serviceRoutes({ get, post }: Endpoints, catalogs: Catalogs): rea
   ];
 }
 
+/** A service in the list of all. */
+interface Listed extends Tally {
+  readonly name: string;
+  readonly instances: readonly Instance[];
+  /** Made when a page first shows it. */
+  summary?: ServiceSummary;
+}
+
+/** A service that changes gets a new view, so a request looks only at the instances of those. */
+const listed = new WeakMap<Service, Listed>();
+
 function services(catalog: Catalog, query: Query): CatalogPage<ServiceSummary> {
-  const all = catalog.services().map((service) => worstFirstOf(service.instances));
+  const all = catalog.services().map((service) => listed.getOrInsertComputed(service, toListed));
   const isWanted = filterOf(query);
   const found = all
-    .filter((each) => each.some(isWanted))
-    .flatMap(([worst, ...others]) => (worst === undefined ? [] : [{ worst, others }]))
-    .sort(
-      (one, other) =>
-        rankOf(healthOf(one.worst)) - rankOf(healthOf(other.worst)) ||
-        (one.worst.definition.service < other.worst.definition.service ? -1 : 1),
-    );
+    .filter((each) => each.instances.some(isWanted))
+    .sort((one, other) => one.rank - other.rank || (one.name < other.name ? -1 : 1));
   const page = pageOf(found, query);
-  const items = page.items.map(({ worst, others }) => ({
-    name: worst.definition.service,
-    counts: countsOf([worst, ...others]),
-    ...tagsOf([worst, ...others].flatMap(({ definition }) => definition.tags)),
-    problem: checksOf(worst).find(({ health }) => health !== "passing"),
-  }));
-  return { ...page, items, counts: countsOf(all.flat()), ...stateOf(catalog) };
+  const items = page.items.map((each) => (each.summary ??= summaryOf(each)));
+  return { ...page, items, counts: sumOf(all), ...stateOf(catalog) };
+}
+
+function toListed({ instances }: Service): Listed {
+  const { counts, rank, worst } = tallyOf(instances);
+  return { counts, rank, worst, name: worst?.definition.service ?? "", instances };
+}
+
+function summaryOf({ name, counts, instances, worst }: Listed): ServiceSummary {
+  return {
+    name,
+    counts,
+    ...tagsOf(worstFirstOf(instances).flatMap(({ definition }) => definition.tags)),
+    problem: worst && problemOf(checksOf(worst)),
+  };
 }
 
 function instances(
@@ -132,7 +156,7 @@ function instances(
     const { id, tags, meta, weights } = definition;
     const address = hostPortOf(instance);
     const health = healthOf(instance);
-    const checks = checksOf(instance);
+    const checks = checkViewsOf(checksOf(instance));
     const view = { id, node: node.name, address, health, tags, meta, weights, checks, source };
     return {
       ...view,
@@ -189,8 +213,8 @@ function filterOf(query: Query): (instance: Instance) => boolean {
   };
 }
 
-function checksOf({ checks, node }: Instance): readonly CheckView[] {
-  return checkViewsOf([...node.checks, ...checks]);
+function checksOf({ checks, node }: Instance): readonly Check[] {
+  return [...node.checks, ...checks];
 }
 
 function tagsOf(all: readonly string[]): Pick<ServiceSummary, "tags" | "moreTags"> {

@@ -14,10 +14,12 @@ import * as fc from "fast-check";
 import { connect, op, prefixEnd } from "@quorate/client";
 import type { ClusterView, KeyList, Page, Queue, ServiceNames } from "@quorate/console";
 import { keyBytes, keyText } from "@quorate/platform";
+import type { NodeSummary, ServiceSummary } from "../../src/api.ts";
 import { startAgent } from "../../../../test/support/agent-program.ts";
 import { issue, save } from "../../../../test/support/certificates.ts";
 import { ChildProgram } from "../../../../test/support/child-program.ts";
 import { ClusterProcesses } from "../../../../test/support/cluster-processes.ts";
+import { until } from "../../../../test/support/deadline.ts";
 
 test("a key's text form round-trips to its bytes, and escapes invisible characters", async () => {
   const part = fc.oneof(
@@ -154,6 +156,46 @@ test("while a large catalog loads, the services are listed by name", async () =>
   const { items, unreadInstances } = await read("first=names&search=/1");
   assert.deepEqual([items, unreadInstances], [[{ name: "a/1", instances: 1_000 }], 2_000]);
   assert.equal((await read("first=names")).unreadInstances, undefined);
+});
+
+test("the lists of services and nodes show each change of an instance or its node", async () => {
+  await using cluster = await ClusterProcesses.start(1);
+  await using client = connect({ endpoints: cluster.endpoints });
+  await using agent = await startAgent([`--endpoints=${cluster.endpoints.join()}`]);
+  const put = async (path: string, body: object): Promise<void> => {
+    const options = { method: "PUT", body: JSON.stringify(body) };
+    assert.ok((await fetch(`${agent.url}/v1/catalog/${path}`, options)).ok);
+  };
+  const node = { Node: "n", Address: "127.0.0.2" };
+  const register = (ID: string, Status: string): Promise<void> => {
+    const Check = { CheckID: ID, Name: ID, ServiceID: ID, Status };
+    return put("register", { ...node, Service: { ID, Service: "web" }, Check });
+  };
+  const summaryIn = async (path: string, name: string): Promise<string> => {
+    const response = await fetch(`http://${cluster.endpoints[0]}/console/api/${path}`);
+    const { items } = (await response.json()) as Page<NodeSummary | ServiceSummary>;
+    const { counts, problem } = items.find((each) => each.name === name) ?? {};
+    return `${counts?.passing} of ${counts && counts.passing + counts.critical}, ${problem?.name}`;
+  };
+  const bothShow = (expected: string): Promise<unknown> =>
+    until(20_000, expected, async () => {
+      const shown = [await summaryIn("services", "web"), await summaryIn("nodes", "n")];
+      return shown.every((each) => each === expected) || undefined;
+    });
+  await register("a", "passing");
+  await bothShow("1 of 1, undefined");
+  await register("b", "critical");
+  await bothShow("1 of 2, b");
+  await register("b", "passing");
+  await bothShow("2 of 2, undefined");
+  await put("register", { ...node, Check: { CheckID: "disk", Name: "disk", Status: "critical" } });
+  await bothShow("0 of 2, disk");
+  await put("deregister", { Node: "n", CheckID: "disk" });
+  await put("deregister", { Node: "n", ServiceID: "a" });
+  await bothShow("1 of 1, undefined");
+  // An instance that registers itself stands on the node that has its address.
+  await client.put("/quorate/registry/web/c", JSON.stringify({ address: "127.0.0.2:80" }));
+  await bothShow("2 of 2, undefined");
 });
 
 test("locks among many keys are found by their leases, without reading the other keys", async () => {
