@@ -1,9 +1,8 @@
 /** The work for a sample in the formats that the aggregator must translate. */
 import assert from "node:assert/strict";
-import { zstdCompressSync } from "node:zlib";
 import { compressSync, uncompressSync } from "snappy";
 import { encode } from "../../packages/samples/test/messages.ts";
-import { decodeSamples, encodeSamples } from "../support/traffic/write-request.ts";
+import { decodeSamples } from "../support/traffic/write-request.ts";
 import type { CountedPrograms, Work } from "./counted-programs.ts";
 import { send, startAggregator } from "./set-up.ts";
 
@@ -19,12 +18,10 @@ export async function countInputs(programs: CountedPrograms): Promise<Record<str
     path: string,
     type: string,
     bodyOf: (atMillis: number) => Uint8Array | string,
-    headers: Readonly<Record<string, string>> = {},
   ): Promise<Work> => {
     const write = async (): Promise<void> => {
       const body = bodyOf(programs.nowMillis);
-      const url = aggregator.url + path;
-      await programs.finish(send("POST", url, body, { "content-type": type, ...headers }));
+      await programs.finish(send("POST", aggregator.url + path, body, { "content-type": type }));
       await programs.pass(2_000);
     };
     await write();
@@ -48,9 +45,6 @@ export async function countInputs(programs: CountedPrograms): Promise<Record<str
       "application/x-protobuf;proto=io.prometheus.write.v2.Request",
       remoteWrite2Of,
     ),
-    "a sample in Zstandard": await count("/api/v1/write", "application/x-protobuf", zstdOf, {
-      "content-encoding": "zstd",
-    }),
   };
 }
 
@@ -68,15 +62,6 @@ function otlpOf(atMillis: number): object {
   }));
   const sum = { aggregationTemporality: 2, isMonotonic: true, dataPoints };
   return { resourceMetrics: [{ scopeMetrics: [{ metrics: [{ name: "requests", sum }] }] }] };
-}
-
-/** Remote write 1.0 as vmagent compresses it. */
-function zstdOf(atMillis: number): Uint8Array {
-  const samples = series.map(({ code, method, route }, value) => {
-    const labels = { __name__: "payments_total", code: String(code), method, route };
-    return { labels, atMillis, value };
-  });
-  return zstdCompressSync(encodeSamples(samples));
 }
 
 function remoteWrite2Of(timestamp: number): Uint8Array {

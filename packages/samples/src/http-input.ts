@@ -1,7 +1,6 @@
 import { InputError } from "./input-error.ts";
 import type { Input, InputFormat, PackedInput } from "./sample-sink.ts";
-import type { Scratch } from "./scratch.ts";
-import { checkEncoding, unpack } from "./unpack.ts";
+import { unpack } from "./unpack.ts";
 
 /** An HTTP request that carries samples, with its body still compressed. */
 export interface HttpRequest {
@@ -50,17 +49,14 @@ export function inputProtocol(path: string): InputProtocol | undefined {
  * @throws {@link InputError} with the HTTP status to respond with.
  */
 export function httpInput(request: HttpRequest): Input {
-  return unpackInput(packedHttpInput(request));
+  const input = packedHttpInput(request);
+  return { ...input, bytes: input.bytes ?? unpack(request.body, "snappy", maxInputBytes) };
 }
 
-/** Decompresses an input's body, if it has one. @throws {@link InputError} */
-export function unpackInput(input: PackedInput, scratch?: Scratch): Input {
-  if ("bytes" in input) return input;
-  const { body, encoding, ...rest } = input;
-  return { ...rest, bytes: unpack(body, encoding, maxInputBytes, scratch) };
-}
-
-/** Works like {@link httpInput}, but leaves the body for `readBatch` to decompress. */
+/**
+ * Works like {@link httpInput}, but leaves a remote write body compressed for `readBatch` to
+ * decompress.
+ */
 export function packedHttpInput(request: HttpRequest): PackedInput {
   const { method, path, body, source, receivedMillis } = request;
   const protocol = inputProtocol(path);
@@ -77,13 +73,12 @@ export function packedHttpInput(request: HttpRequest): PackedInput {
   // Early remote write senders compress with Snappy without sending `content-encoding`.
   const usual = protocol === "remote-write" ? "snappy" : "identity";
   const encoding = headerOf(request, "content-encoding") || usual;
-  checkEncoding(encoding);
   return {
     format,
     source,
     receivedMillis,
-    body,
-    encoding,
+    bytes:
+      encoding === usual && usual === "snappy" ? undefined : unpack(body, encoding, maxInputBytes),
     compressed: encoding === "snappy" ? body : undefined,
     tenant: parseTenant(request.headers["x-scope-orgid"]),
   };

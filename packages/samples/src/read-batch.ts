@@ -1,4 +1,4 @@
-import { DecodeError, Reader } from "@quorate/api";
+import { DecodeError, emptyBytes, Reader } from "@quorate/api";
 import { assertNever } from "@quorate/encoding";
 import { BatchScanner } from "./batch-scanner.ts";
 import { BatchWriter } from "./batch-writer.ts";
@@ -12,9 +12,10 @@ import { readRemoteWrite2 } from "./remote-write-2/read-remote-write-2.ts";
 import { rewriteRemoteWrite } from "./remote-write.ts";
 import type { Input, InputFormat, PackedInput } from "./sample-sink.ts";
 import { type SeriesBatch, seriesLayout } from "./series-batch.ts";
-import { unpackInput } from "./http-input.ts";
+import { maxInputBytes } from "./http-input.ts";
 import { Scratch } from "./scratch.ts";
 import { sortLabels } from "./sort-labels.ts";
+import { unpack } from "./unpack.ts";
 import { readStatsd } from "./statsd/read-statsd.ts";
 
 /** The name of each format in error messages. */
@@ -36,12 +37,12 @@ const titles: Readonly<Record<InputFormat, string>> = {
  * @throws {@link InputError} if the request is malformed or exceeds a limit.
  */
 export function readBatch(
-  packed: PackedInput,
+  input: PackedInput,
   options: { readonly isConfirmed?: boolean; readonly scratch?: Scratch } = {},
 ): SeriesBatch {
+  const { format, compressed } = input;
   const { scratch = new Scratch() } = options;
-  const input = unpackInput(packed, scratch);
-  const { format, bytes, compressed } = input;
+  const bytes = input.bytes ?? unpack(compressed ?? emptyBytes, "snappy", maxInputBytes, scratch);
   const createBudget = (): InputBudget =>
     new InputBudget(titles[format], options.isConfirmed !== true);
   try {
@@ -59,7 +60,7 @@ export function readBatch(
     // only once.
     const expectedBytes = Math.min((format === "prometheus-2" ? 8 : 2) * bytes.length, 2 ** 24);
     const writer = new BatchWriter(createBudget(), scratch.take("written", expectedBytes));
-    translate(input, writer, scratch);
+    translate({ ...input, bytes }, writer, scratch);
     const scanner = new BatchScanner(writer.finish(), createBudget(), true, scratch);
     return withoutInvalid(scanner.scan(undefined, writer.skipped));
   } catch (error) {

@@ -68,7 +68,5 @@ export interface OtlpSettings {
   readonly promotedAttributes: readonly string[];
 }
 
-/** An input, or one that has a body with a `content-encoding` in place of its `bytes`. */
-export type PackedInput =
-  | Input
-  | (Omit<Input, "bytes"> & { readonly body: Uint8Array; readonly encoding: string });
+/** An input that may still be compressed: `bytes` can be missing if `compressed` is set. */
+export type PackedInput = Omit<Input, "bytes"> & { readonly bytes?: Uint8Array | undefined };

@@ -1,11 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { gzipSync, zstdCompressSync } from "node:zlib";
+import { gzipSync } from "node:zlib";
 import { compressSync } from "snappy";
 import { responseToFailure, responseToTaken } from "../src/http-response.ts";
-import { httpInput, maxInputBytes, packedHttpInput, type HttpRequest } from "../src/http-input.ts";
-import { readBatch } from "../src/read-batch.ts";
-import { Scratch } from "../src/scratch.ts";
+import { httpInput, maxInputBytes, type HttpRequest } from "../src/http-input.ts";
 import { receivedMillis } from "./read.ts";
 
 const hello = new Uint8Array(Buffer.from("hello ".repeat(100)));
@@ -87,27 +85,6 @@ describe("httpInput", () => {
     ] as const;
     for (const [given, status, message] of cases)
       assert.throws(() => httpInput(given), { name: "InputError", status, message });
-  });
-});
-
-describe("packedHttpInput", () => {
-  const packed = (encoding: string, body: Uint8Array) =>
-    packedHttpInput(request("/api/v1/json/write", { "content-encoding": encoding }, body));
-
-  test("lets requests wait compressed, so that they can share the scratch memory", () => {
-    const scratch = new Scratch();
-    const inputs = [zstdCompressSync, gzipSync].map((pack, value) => {
-      const sample = { tags: { __name__: "up" }, timestamp: 7, value };
-      return packed(pack === gzipSync ? "gzip" : "zstd", pack(JSON.stringify(sample)));
-    });
-    const values = inputs.map((input) => readBatch(input, { scratch }).numbers[1]);
-    assert.deepEqual(values, [0, 1]);
-  });
-
-  test("rejects an unknown encoding at once, and leaves a corrupt body to readBatch", () => {
-    assert.throws(() => packed("br", hello), { status: 415 });
-    const corrupt = packed("zstd", hello);
-    assert.throws(() => readBatch(corrupt), { status: 400, message: /are not zstd/ });
   });
 });
 

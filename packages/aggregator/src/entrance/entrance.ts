@@ -133,7 +133,7 @@ export class Entrance {
     if (input.format === "statsd") return await this.#passOn(input, held);
     this.#held.add(held);
     try {
-      const sizeBytes = ("body" in input ? input.body : (input.compressed ?? input.bytes)).length;
+      const sizeBytes = (input.compressed ?? input.bytes)?.length ?? 0;
       const counts = await this.#admission.run(sizeBytes, () => this.#passOn(input, held, inspect));
       this.#passedMillis = clock.monotonicMillis();
       return counts;

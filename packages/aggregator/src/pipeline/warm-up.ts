@@ -79,9 +79,9 @@ export async function warmUp(
         format: "prometheus-1",
         source: "",
         receivedMillis,
-        encoding: "snappy",
+        bytes: undefined,
       } as const;
-      const batch = readBatch({ ...input, body: compressed, compressed }, { scratch });
+      const batch = readBatch({ ...input, compressed }, { scratch });
       const part = { shardSet: 0, samples, compressed };
       await sequencer.write(part, counter?.add(String(left), batch) ?? batch);
       await nextTurn(timers);
