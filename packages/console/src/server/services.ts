@@ -18,6 +18,7 @@ import { z } from "zod";
 import type {
   CatalogPage,
   CatalogState,
+  HealthCounts,
   InstanceView,
   ServiceSummary,
   ServicePage,
@@ -117,15 +118,40 @@ interface Listed extends Tally {
 /** A service that changes gets a new view, so a request looks only at the instances of those. */
 const listed = new WeakMap<Service, Listed>();
 
+/** All services of a catalog, the worst first. */
+interface Listing {
+  /** The index of the topic "checks", which every change of a service raises. */
+  readonly index: number;
+  readonly all: readonly Listed[];
+  readonly counts: HealthCounts;
+}
+
+const listings = new WeakMap<Catalog, Listing>();
+
 function services(catalog: Catalog, query: Query): CatalogPage<ServiceSummary> {
-  const all = catalog.services().map((service) => listed.getOrInsertComputed(service, toListed));
+  const { all, counts } = listingOf(catalog);
   const isWanted = filterOf(query);
-  const found = all
-    .filter((each) => each.instances.some(isWanted))
-    .sort((one, other) => one.rank - other.rank || (one.name < other.name ? -1 : 1));
-  const page = pageOf(found, query);
+  const isFiltered = query("search") !== "" || query("health") !== "";
+  const page = pageOf(
+    isFiltered ? all.filter((each) => each.instances.some(isWanted)) : all,
+    query,
+  );
   const items = page.items.map((each) => (each.summary ??= summaryOf(each)));
-  return { ...page, items, counts: sumOf(all), ...stateOf(catalog) };
+  return { ...page, items, counts, ...stateOf(catalog) };
+}
+
+function listingOf(catalog: Catalog): Listing {
+  const index = catalog.indexOf("checks");
+  const kept = listings.get(catalog);
+  if (kept?.index === index) return kept;
+  const all = catalog
+    .services()
+    .map((service) => listed.getOrInsertComputed(service, toListed))
+    .filter(({ worst }) => worst !== undefined)
+    .sort((one, other) => one.rank - other.rank || (one.name < other.name ? -1 : 1));
+  const listing = { index, all, counts: sumOf(all) };
+  listings.set(catalog, listing);
+  return listing;
 }
 
 function toListed({ instances }: Service): Listed {
