@@ -292,6 +292,8 @@ test("PeerListener closes only connections without a hello in time", async (cont
   assert.deepEqual([silent.destroyed, partial.destroyed], [false, false], "there is time left");
   scheduler.advance(1);
   await Promise.all(closed);
+  // A slow peer may be silent for long.
+  scheduler.advance(60_000);
   send(known, FrameKind.ping, Buffer.alloc(1));
   await once(known, "data");
 });
@@ -379,6 +381,40 @@ test("PeerLink gives up a peer that does not respond, later while frames are que
     }
     assert.equal(link.connectedSince, undefined, "TCP alone would wait for many minutes");
   }
+});
+
+test("PeerLink reaches a slow peer and keeps its connection, but is quick again once the peer is", async (context) => {
+  const sockets: Socket[] = [];
+  const url = await listen(context, (socket) => sockets.push(socket));
+  const scheduler = new SimScheduler();
+  const { link } = linkTo(context, [url], new SimTimers(scheduler));
+  const settle = async (): Promise<void> => {
+    for (let step = 0; step < 10; step += 1) await new Promise(setImmediate);
+  };
+  const wait = async (millis: number): Promise<void> => {
+    for (let left = millis; left > 0; left -= 100)
+      await settle().then(() => scheduler.advance(100));
+  };
+  const welcomed = new Set<Socket>();
+  /** The peer responds at the end of each turn of its event loop. */
+  const playTurns = async (count: number, millis: number): Promise<void> => {
+    for (let turn = 0; turn < count; turn += 1) {
+      await wait(millis);
+      const socket = sockets.at(-1) ?? assert.fail("no connection");
+      if (welcomed.has(socket)) send(socket, FrameKind.pong);
+      else send(socket, FrameKind.welcome, encodePayload({ release: "0.7.0" }));
+      welcomed.add(socket);
+      await settle();
+    }
+  };
+  await playTurns(1, 7_000);
+  const { connectedSince } = link;
+  assert.notEqual(connectedSince, undefined);
+  await playTurns(2, 12_000);
+  await playTurns(12, 500);
+  assert.equal(link.connectedSince, connectedSince);
+  await wait(3_000);
+  assert.equal(link.connectedSince, undefined);
 });
 
 test("members and unknown peers are dialled at the address that they announced last", async (context) => {

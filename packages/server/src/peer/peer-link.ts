@@ -22,13 +22,6 @@ import type { ReleaseCheck } from "./release-check.ts";
 
 /** Settings of a link. */
 export interface PeerLinkOptions {
-  /**
-   * Time for each step once the host name is resolved: to connect, for TLS, and for the handshake.
-   * Short, because the kernel retries at growing intervals, while a new attempt sends its first
-   * packet at once.
-   * @default 2000
-   */
-  readonly connectTimeoutMillis: number;
   /** Pause before the second attempt. It doubles up to the maximum. @default 50 */
   readonly minRetryMillis: number;
   /** Short enough to reconnect to a restarted peer within an election timeout. @default 200 */
@@ -36,8 +29,9 @@ export interface PeerLinkOptions {
   /** Time between pings. @default 500 */
   readonly pingIntervalMillis: number;
   /**
-   * A link without a pong for this long is considered dead. TCP retransmits at intervals that
-   * double, so after a network outage a new connection works sooner than the old one.
+   * A connection, or an attempt to connect, is considered dead after this long without a response,
+   * unless the peer has been slow of late. TCP retransmits at intervals that double, so after a
+   * network outage a new connection works sooner than the old one.
    * @default 2000
    */
   readonly maxSilenceMillis: number;
@@ -48,7 +42,6 @@ export interface PeerLinkOptions {
 }
 
 export const defaultPeerLinkOptions: PeerLinkOptions = {
-  connectTimeoutMillis: 2_000,
   minRetryMillis: 50,
   maxRetryMillis: 200,
   pingIntervalMillis: 500,
@@ -57,14 +50,16 @@ export const defaultPeerLinkOptions: PeerLinkOptions = {
   maxQueuedBytes: 64 * 1024 * 1024,
 };
 
+/** A peer gets more time: `factor` times the longest of its last `count` silences. */
+const slowPeer = { count: 10, factor: 3, maxMillis: 20_000 };
+
 /**
  * The default options, with more patience where a long election timeout says that peers are far.
  */
 export function peerLinkOptionsFor(electionTimeoutMillis: number): PeerLinkOptions {
-  const { connectTimeoutMillis, maxSilenceMillis, maxBusySilenceMillis } = defaultPeerLinkOptions;
+  const { maxSilenceMillis, maxBusySilenceMillis } = defaultPeerLinkOptions;
   return {
     ...defaultPeerLinkOptions,
-    connectTimeoutMillis: Math.max(connectTimeoutMillis, electionTimeoutMillis),
     maxSilenceMillis: Math.max(maxSilenceMillis, electionTimeoutMillis),
     maxBusySilenceMillis: Math.max(maxBusySilenceMillis, electionTimeoutMillis),
   };
@@ -101,8 +96,10 @@ export class PeerLink {
   #socket: Socket | undefined;
   #connectedSince: number | undefined;
   #url: string | undefined;
-  /** Pings sent since the last frame from the peer. */
+  /** Probes since the last response from the peer. */
   #unanswered = 0;
+  /** The last silences of the peer, also on earlier connections. */
+  #silencesMillis: readonly number[] = [];
   #attempts = 0;
   #timer: Timer | undefined;
   /** Whether the last attempt was refused or ended by this side, so the peer may be reachable. */
@@ -204,19 +201,14 @@ export class PeerLink {
       }
       this.#handleClose(socket);
     });
-    const boundConnecting = (): void => {
-      if (socket.destroyed) return;
-      const { connectTimeoutMillis } = this.#options;
-      this.#setTimer(connectTimeoutMillis, () => {
-        socket.destroy(new Error(`no response within ${connectTimeoutMillis / 1000} s`));
-      });
-    };
+    this.#unanswered = 0;
     // The time starts after the name is resolved. That may take seconds if the first of two name
     // servers is down, and giving up earlier would start the lookup again each time, so it would
     // never connect.
-    if ("path" in address || isIP(address.host) > 0) boundConnecting();
-    else socket.once("lookup", boundConnecting);
-    socket.once("connect", boundConnecting).once("secureConnect", boundConnecting);
+    if ("path" in address || isIP(address.host) > 0) this.#probe(socket);
+    else socket.once("lookup", () => this.#probe(socket));
+    socket.once("connect", () => (this.#unanswered = 0));
+    socket.once("secureConnect", () => this.#endSilence());
   }
 
   /** An invalid URL is a mistake of another member, so it must not end this process. */
@@ -232,7 +224,7 @@ export class PeerLink {
 
   #handle(socket: Socket, kind: number, payload: Uint8Array): void {
     const now = this.#dependencies.clock.monotonicMillis();
-    this.#unanswered = 0;
+    this.#endSilence();
     if (kind === FrameKind.welcome && this.#connectedSince === undefined) {
       this.#timer?.cancel();
       const release = toRelease(parseFields(payload)["release"]);
@@ -268,25 +260,44 @@ export class PeerLink {
   }
 
   /**
-   * Closes the connection if the peer no longer responds: to TCP a half-open connection looks alive
-   * for many minutes. Counts pings instead of time, because a process that was suspended would
-   * otherwise close all its connections when it continues.
+   * Closes the connection if the peer does not respond: to TCP a half-open connection looks alive
+   * for many minutes. Counts probes instead of time, because a process that is slow, or was
+   * suspended, would otherwise close connections whose responses it has not read yet.
    */
   #probe(socket: Socket): void {
-    const { pingIntervalMillis, maxSilenceMillis, maxBusySilenceMillis } = this.#options;
-    const maxSilence = socket.writableLength > 0 ? maxBusySilenceMillis : maxSilenceMillis;
-    if (this.#unanswered * pingIntervalMillis >= maxSilence) {
-      socket.destroy();
+    if (socket.destroyed) return;
+    const { pingIntervalMillis } = this.#options;
+    if (this.#unanswered * pingIntervalMillis >= this.#patienceMillis(socket)) {
+      // If the peer is only slow, the next connection has to wait longer.
+      if (!socket.connecting) this.#endSilence();
+      socket.destroy(new Error("no response"));
       return;
     }
     this.#unanswered += 1;
-    const now = this.#dependencies.clock.monotonicMillis();
     const stamp = Buffer.allocUnsafe(8);
-    stamp.writeDoubleLE(now, 0);
+    stamp.writeDoubleLE(this.#dependencies.clock.monotonicMillis(), 0);
     this.send(FrameKind.ping, [stamp]);
     this.#setTimer(pingIntervalMillis, () => {
       this.#probe(socket);
     });
+  }
+
+  /** The peer's kernel accepts a connection, so that step does not wait for a slow peer. */
+  #patienceMillis(socket: Socket): number {
+    const { maxSilenceMillis, maxBusySilenceMillis } = this.#options;
+    if (socket.connecting) return maxSilenceMillis;
+    const isBusy = this.#connectedSince !== undefined && socket.writableLength > 0;
+    const slowMillis = slowPeer.factor * Math.max(0, ...this.#silencesMillis);
+    return (
+      (isBusy ? maxBusySilenceMillis : maxSilenceMillis) + Math.min(slowMillis, slowPeer.maxMillis)
+    );
+  }
+
+  #endSilence(): void {
+    if (this.#unanswered === 0) return;
+    const millis = (this.#unanswered - 1) * this.#options.pingIntervalMillis;
+    this.#silencesMillis = [...this.#silencesMillis, millis].slice(-slowPeer.count);
+    this.#unanswered = 0;
   }
 
   #handleClose(socket: Socket): void {

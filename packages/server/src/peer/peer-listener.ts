@@ -38,7 +38,11 @@ export interface PeerListenerOptions {
   readonly memberId: MemberId;
   /** Time for the hello to arrive. @default 5000 */
   readonly handshakeTimeoutMillis: number;
-  /** A connection without a frame for this long is closed. @default 10000 */
+  /**
+   * A snapshot without a frame for this long is given up. Another connection is then tested by the
+   * kernel, to which the host of a slow peer still responds.
+   * @default 10000
+   */
   readonly maxSilenceMillis: number;
   /** Further connections are refused. @default 256 */
   readonly maxConnections: number;
@@ -253,8 +257,13 @@ class IncomingConnection {
         ? Uint8Array.of(acceptsCrc)
         : encodePayload({ release: softwareVersion });
     this.#write(FrameKind.welcome, welcome);
+    if (this.#snapshotReceiver === undefined) {
+      this.#timer?.cancel();
+      this.#socket.setKeepAlive(true, this.#options.maxSilenceMillis);
+      return;
+    }
     this.#closeWhenSilent();
-    if (this.#snapshotReceiver !== undefined) this.#sendPongs();
+    this.#sendPongs();
   }
 
   /** Sends pongs without pings: a receiver that waits for its disk does not read the pings. */
