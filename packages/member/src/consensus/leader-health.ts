@@ -10,6 +10,8 @@ import type { MemberPart } from "../member-part.ts";
  * - **A stalled disk** makes the leader transfer its leadership. Say A leads B and C, and A's disk
  *   hangs: entries are still committed, by the disks of B and C, but A cannot apply them, so its
  *   clients wait. B, whose disk works, serves them better (the least delayed follower is chosen).
+ *   The stall has to last two election timeouts at B's pace: if all members lack processor time,
+ *   writes only seem to stall, and an election among them would take far longer.
  */
 export class LeaderHealth implements MemberPart {
   readonly #context: Pick<MemberContext, "timing" | "raft" | "storage" | "logger" | "meter">;
@@ -40,13 +42,15 @@ export class LeaderHealth implements MemberPart {
   }
 
   #transferLeadership(syncMillis: number): void {
-    const { raft, logger } = this.#context;
+    const { raft, logger, timing } = this.#context;
     const { configuration, leadership } = raft.status();
     if (leadership === undefined || leadership.transferTarget !== undefined) return;
     const [target] = leadership.followers
       .filter(({ id, isRecentlyActive }) => isRecentlyActive && configuration.voters.includes(id))
       .sort((a, b) => this.#saturation.delayMillisOf(a.id) - this.#saturation.delayMillisOf(b.id));
     if (target === undefined) return;
+    const paceMillis = timing.tickMillis + this.#saturation.delayMillisOf(target.id);
+    if (syncMillis < 2 * timing.electionTicks * paceMillis) return;
     logger.warn("disk is stuck; handing leadership over", {
       to: target.id.toString(16),
       "sync-millis": syncMillis,
