@@ -195,6 +195,18 @@ test("leases wait for a saturated leader, as long as a renewal could be on its w
   }
 });
 
+test("a lease that a long delay has held up keeps waiting while shorter delays follow", () => {
+  const { lessor, expiries, grant, pause, run } = createLessor();
+  lessor.promote(1);
+  grant(1n, 10);
+  run(8_000);
+  pause.millis += 28_000;
+  run(28_000, 1_000);
+  assert.deepEqual(expiries.splice(0), []);
+  run(40_000, 1_000);
+  assert.deepEqual(expiries[0]?.ids, [1n]);
+});
+
 test("a follower sheds its connections once when it is too late for any request, unless its leader is saturated too", async () => {
   for (const [leaderSeconds, lates, expected] of [
     [0, Array<number>(20).fill(2_000), ""],

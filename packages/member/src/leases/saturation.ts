@@ -156,7 +156,8 @@ export class Saturation implements MemberPart {
       this.#sinceMillis = this.#untilMillis = lastMillis;
       this.#peaksMillis = [0, 0];
     }
-    if (nowMillis >= this.#periodMillis + maxCatchUpMillis / 2) {
+    // What a delay has held up needs about as long again to get through.
+    if (nowMillis >= this.#periodMillis + Math.max(maxCatchUpMillis / 2, ...this.#peaksMillis)) {
       this.#periodMillis = nowMillis;
       this.#peaksMillis = [0, this.#peaksMillis[0]];
     }
