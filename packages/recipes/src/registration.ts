@@ -29,6 +29,7 @@ import {
   type Instance,
   isUnavailable,
   type KeyValue,
+  type Lease,
   LeaseLostError,
   op,
   type OptionNames,
@@ -415,6 +416,28 @@ export class Registration implements AsyncDisposable {
       id: this.#leaseIds.next(),
       signal: this.#closed.signal,
     });
+    return this.#useLease(lease);
+  }
+
+  /**
+   * Renews a lease again that was only not confirmed in time. A slow store keeps it for as long as
+   * renewals arrive, while a new lease would need two writes.
+   *
+   * @returns Undefined if a new lease is needed.
+   */
+  async #resumeSession(): Promise<Session | undefined> {
+    const lost = this.#session;
+    if (lost === undefined || !isUnconfirmed(lost.lost.reason)) return undefined;
+    try {
+      const { signal } = this.#closed;
+      return this.#useLease(await this.#client.lease.adopt(lost.leaseId, { signal }));
+    } catch (error) {
+      if (isUnconfirmed(error) || (error instanceof EtcdError && error.isTransient)) throw error;
+      return undefined;
+    }
+  }
+
+  #useLease(lease: Lease): Session {
     const session = new Session(this.#client, lease);
     if (this.#closed.signal.aborted) session.detach();
     this.#session = session;
@@ -431,7 +454,7 @@ export class Registration implements AsyncDisposable {
       try {
         if (this.#state === "displaced") await this.#awaitVacancy(over);
         if (session === undefined) {
-          session = await this.#openSession();
+          session = (await this.#resumeSession()) ?? (await this.#openSession());
           revision = 0;
         }
         await this.#serve(session, revision);
@@ -694,6 +717,10 @@ export class Registration implements AsyncDisposable {
 function resultOf(failure: unknown): HealthResult {
   if (failure === undefined) return { status: "passing", output: "The instance is healthy" };
   return { status: "critical", output: messageOf(failure) };
+}
+
+function isUnconfirmed(error: unknown): boolean {
+  return error instanceof LeaseLostError && error.reason === "deadline";
 }
 
 function isLeaseGone(error: unknown): boolean {

@@ -81,6 +81,25 @@ test("registrations with any TTL recover from outages of any length", async () =
   registry.client.close();
 });
 
+test("a registration goes on with a lease that the store has kept, and needs no write for that", async () => {
+  const { store, scheduler, connectAnother } = start();
+  const client = connectAnother();
+  const registering = new Registry(client).register(web, { ttlSeconds: 10 });
+  const registration = await settling(scheduler, 1_000)(registering);
+  const { leaseId } = registration;
+  const { revision } = store.copy();
+  store.stop();
+  await scheduler.advanceAndDrain(30_000);
+  assert.equal(registration.state, "registering");
+  store.start();
+  await scheduler.advanceAndDrain(30_000);
+  assert.deepEqual(
+    [registration.state, registration.leaseId, store.copy().revision],
+    ["registered", leaseId, revision],
+  );
+  client.close();
+});
+
 test("a first write that outlasts its lease succeeds under the next one", async () => {
   const { store, scheduler, connectAnother } = start();
   const client = connectAnother();
