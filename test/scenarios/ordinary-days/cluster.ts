@@ -4,6 +4,7 @@ import { writeFileSync } from "node:fs";
 import { AttachedStrace } from "../../support/strace.ts";
 import type { Day } from "../bad-day/day.ts";
 import { addressOf, clientUrlOf, operator, peerUrlOf, siteOf } from "../bad-day/hosts.ts";
+import { beginMillis } from "../bad-day/journal.ts";
 import { backupsOf, configFlagOf, dataOf, initialCluster } from "../bad-day/platform.ts";
 import { goProgram } from "../bad-day/prepare.ts";
 import type { Program } from "../bad-day/program.ts";
@@ -22,6 +23,8 @@ export interface Handicap {
   readonly cores?: number;
   readonly stallMillis?: number;
   readonly runMillis?: number;
+  /** When the first stall begins, on the day's clock. A restart does not shift the later ones. */
+  readonly firstStallAt?: number;
 }
 
 type User = "witness" | "guest" | "root";
@@ -159,7 +162,13 @@ export class Cluster {
     const pid = this.#members.get(host)?.pid;
     const handicap = this.#handicaps.get(host);
     if (pid === undefined || handicap === undefined) return;
-    const { syncMillis, cores = Infinity, stallMillis = 0, runMillis = 1 } = handicap;
+    const {
+      syncMillis,
+      cores = Infinity,
+      stallMillis = 0,
+      runMillis = 1,
+      firstStallAt = 0,
+    } = handicap;
     const fail = (error: unknown): void =>
       this.day.journal.note(host, "unharmed", { error: String(error) });
     if (syncMillis !== undefined) {
@@ -169,10 +178,10 @@ export class Cluster {
       );
     }
     if (cores === Infinity && stallMillis === 0) return;
-    const words = [`${pid}`, `${Math.min(cores, 1_000)}`, `${stallMillis}ms`, `${runMillis}ms`];
-    const hold = spawn(goProgram, ["hold", ...words], {
+    const times = [stallMillis, runMillis, firstStallAt].map((millis) => `${millis}ms`);
+    const hold = spawn(goProgram, ["hold", `${pid}`, `${Math.min(cores, 1_000)}`, ...times], {
       stdio: "ignore",
-      env: { GOMAXPROCS: "1" },
+      env: { GOMAXPROCS: "1", BAD_DAY_BEGIN: String(beginMillis) },
     });
     hold.once("exit", (code) => code === 0 || fail(`hold ended with ${code}`));
   }

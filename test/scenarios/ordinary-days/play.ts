@@ -11,7 +11,7 @@ import type { Program } from "../bad-day/program.ts";
 import { wait } from "../bad-day/troubles/trouble.ts";
 import { Cluster, type Store } from "./cluster.ts";
 import type { Outcome } from "./compare.ts";
-import { drawPlan, modestHosts, type Mortal, proxyHost } from "./plan.ts";
+import { type Client, drawPlan, modestHosts, type Mortal, proxyHost } from "./plan.ts";
 import { measure, offersOf, watched } from "./witnesses.ts";
 
 export interface PlayOptions {
@@ -74,40 +74,43 @@ async function play(): Promise<Outcome> {
   }
 }
 
-/** Returns when all clients are served, with the programs of those that can die. */
+/**
+ * Returns when all clients are served, with the programs of those that can die. Those start last, so
+ * that the troubles meet their renewals at the same point, however long a store takes for the rest.
+ */
 async function startClients(): Promise<Map<Mortal, Program[]>> {
   const { job, slowReader, modest, holders, instances } = plan;
   const mortals = new Map<Mortal, Program[]>();
-  for (const each of instances)
-    mortals.set(each, [cluster.runClient("instance", each, {}), cluster.runAgent(each)]);
   const keys = Math.max(100, ...modest.map(({ listKeys }) => listKeys));
   await cluster.fill({ key: "day/small/", keys, valueBytes: 300 });
   if (slowReader !== undefined) await cluster.fill({ ...slowReader, key: largePrefix });
   if (job !== undefined && job.keys > 0) await cluster.fill({ ...job, key: jobPrefix });
   const observer = { name: "observer", host: operator, knows: "all members" } as const;
   cluster.runClient("observe", observer, { key: watched });
-  for (const each of holders)
-    mortals.set(each, [
-      cluster.runClient("keep-lock", each, { ...each, key: watched + each.name }),
-    ]);
   for (const each of modest) {
     const key = `${each.name === "background" ? watched : "day/"}${each.name}`;
     cluster.runClient("ask", each, { ...each, key });
   }
-  await day.until("the clients", async () => {
-    const offers = offersOf(journal, plan);
-    const late = [
-      ...holders.filter(({ name }) => journal.of(name, "holds").length === 0),
-      ...modest.filter(({ name }) => journal.of(name, "writes").every(({ error }) => error)),
-      ...instances.filter(({ name }) => {
-        return (
-          offers.findLast(({ source }) => source === name)?.addresses.length !== instances.length
-        );
-      }),
-    ];
-    if (late.length > 0) throw new Error(`${late.map(({ name }) => name).join(", ")} not served`);
+  await untilServed(modest, (name) => journal.of(name, "writes").some(({ error }) => !error));
+  for (const each of instances)
+    mortals.set(each, [cluster.runClient("instance", each, {}), cluster.runAgent(each)]);
+  await untilServed(instances, (name) => {
+    const offer = offersOf(journal, plan).findLast(({ source }) => source === name);
+    return offer?.addresses.length === instances.length;
   });
+  for (const each of holders)
+    mortals.set(each, [
+      cluster.runClient("keep-lock", each, { ...each, key: watched + each.name }),
+    ]);
+  await untilServed(holders, (name) => journal.of(name, "holds").length > 0);
   return mortals;
+}
+
+function untilServed(all: readonly Client[], isServed: (name: string) => boolean): Promise<void> {
+  return day.until("the clients", async () => {
+    const late = all.map(({ name }) => name).filter((name) => !isServed(name));
+    if (late.length > 0) throw new Error(`${late.join(", ")} not served`);
+  });
 }
 
 async function kill({ name, host, diesAfter }: Mortal, programs: Program[]): Promise<void> {

@@ -4,10 +4,11 @@
  */
 import type { SeededRandom } from "../../support/sim/index.ts";
 import { operator } from "../bad-day/hosts.ts";
+import { now } from "../bad-day/journal.ts";
 import { between } from "../bad-day/network.ts";
 import { wait } from "../bad-day/troubles/trouble.ts";
 import type { Cluster, Handicap } from "./cluster.ts";
-import type { Members } from "./plan.ts";
+import { type Members, roles } from "./plan.ts";
 
 export interface Trouble {
   readonly says: string;
@@ -36,8 +37,20 @@ export const troubles: Readonly<Record<string, (random: SeededRandom) => Trouble
   stalls: (random) => {
     const stallMillis = random.between(300, 2_000);
     const runMillis = random.between(100, 600);
-    const what = `stalls of ${stallMillis} ms with ${runMillis} ms between them`;
-    return handicap(drawVictims(random), what, { stallMillis, runMillis });
+    const victims = drawVictims(random);
+    // Whether members run at the same time decides how much a cluster gets done.
+    const firsts = roles
+      .filter((role) => victims === "all members" || victims === role)
+      .map((role) => ({ role, millis: random.between(0, stallMillis + runMillis) }));
+    const whom = firsts.map(({ role, millis }) => `${role} after ${millis} ms`).join(", ");
+    return {
+      says: `stalls of ${stallMillis} ms with ${runMillis} ms between them, for ${whom}`,
+      begin: (cluster) => {
+        const begin = now();
+        for (const { role, millis } of firsts)
+          cluster.handicap(role, { stallMillis, runMillis, firstStallAt: begin + millis });
+      },
+    };
   },
   "lossy-link": (random) => {
     const victims = drawVictims(random);

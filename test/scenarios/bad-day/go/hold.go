@@ -2,7 +2,6 @@
 package main
 
 import (
-	"math/rand/v2"
 	"strconv"
 	"time"
 
@@ -15,12 +14,13 @@ func init() { commands["hold"] = hold }
 const limitPeriod = 100 * time.Millisecond
 
 // hold limits and stalls a process until that ends. One loop does both, since either would undo the
-// other's signals. Arguments: the process, its cores, how long a stall lasts, how long it runs between two.
+// other's signals. Arguments: the process, its cores, how long a stall lasts, how long it runs between two,
+// and when the first begins, on the day's clock.
 func hold(args []string) {
 	pid, cores := must(strconv.Atoi(args[0])), must(strconv.ParseFloat(args[1], 64))
 	stall, cycle := duration(args[2]), duration(args[2])+duration(args[3])
 	looked := time.Now()
-	firstStall := looked.Add(rand.N(cycle))
+	firstStall := looked.Add(duration(args[4]) - millis(now()))
 	var credit, usedBefore time.Duration
 	for isStopped := false; ; time.Sleep(5 * time.Millisecond) {
 		var clock unix.Timespec

@@ -55,7 +55,7 @@ func signIns(args []string) {
 	started := time.Now()
 	members[0] = cluster.start(0)
 	for _, member := range members {
-		go hold([]string{strconv.Itoa(member.Process.Pid), cores, "0s", "1s"})
+		go hold([]string{strconv.Itoa(member.Process.Pid), cores, "0s", "1s", "0s"})
 	}
 	persist(func() error {
 		connection, err := net.Dial("tcp", address)
