@@ -1,6 +1,7 @@
 /** The members and agents of one play, and the means by which troubles and clients reach them. */
 import { spawn } from "node:child_process";
 import { writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { AttachedStrace } from "../../support/strace.ts";
 import type { Day } from "../bad-day/day.ts";
 import { addressOf, clientUrlOf, operator, peerUrlOf, siteOf } from "../bad-day/hosts.ts";
@@ -60,7 +61,9 @@ export class Cluster {
     for (const host of members) {
       const command = () => this.#commandOf(host);
       const started = () => this.#slowDown(host);
-      this.#members.set(host, day.run({ host, name: "member", command, environment: {}, started }));
+      // As in the unit. Without it, a restart would compile all code anew.
+      const environment = { NODE_COMPILE_CACHE: `${tmpdir()}/compiled-${host}` };
+      this.#members.set(host, day.run({ host, name: "member", command, environment, started }));
     }
     if (this.#isProxied) this.#runProxy();
     await Promise.all(members.map((host) => this.#ready(host)));
