@@ -26,6 +26,7 @@ import { LeaderHealth } from "./consensus/leader-health.ts";
 import { LeaderState } from "./consensus/leader-state.ts";
 import { RaftDriver, type RaftDriverEvents } from "./consensus/raft-driver.ts";
 import { StaleDataCheck } from "./consensus/stale-data-check.ts";
+import { rankSuccessors } from "./consensus/successors.ts";
 import { Ticker } from "./consensus/ticker.ts";
 import { FlushSchedule } from "./flush-schedule.ts";
 import { LeaderRequestKind, LeaderRequests } from "./leader-requests.ts";
@@ -396,6 +397,11 @@ export class Member {
     } else {
       this.#membership.change(change, settle);
     }
+  }
+
+  /** The voters to which this member can hand its leadership, the best first. */
+  successors(): MemberId[] {
+    return rankSuccessors(this.status(), this.saturation);
   }
 
   /** Hands leadership to another member. */

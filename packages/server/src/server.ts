@@ -348,11 +348,8 @@ function createCompactor(
  * leases.
  */
 async function transferLeadership(member: Member, timeoutMillis: number): Promise<void> {
-  const { configuration, leadership } = member.status();
-  const [best] = (leadership?.followers ?? [])
-    .filter(({ id, isRecentlyActive }) => configuration.voters.includes(id) && isRecentlyActive)
-    .sort((a, b) => b.matchIndex - a.matchIndex);
-  if (best === undefined || member.transferLeadership(best.id).kind === "dropped") return;
+  const [best] = member.successors();
+  if (best === undefined || member.transferLeadership(best).kind === "dropped") return;
   const handOverLeases = member.handover.prepare();
   const { promise: hasSteppedDown, resolve } = Promise.withResolvers<void>();
   const stop = member.onSoftState(({ role }) => {

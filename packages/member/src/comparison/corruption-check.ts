@@ -17,7 +17,7 @@
  */
 import { AlarmRequestAlarmAction, AlarmType, encodeAlarmRequest } from "@quorate/api";
 import { CompactedError, type HistoryHashes } from "@quorate/mvcc";
-import { toMemberId, voteResult } from "@quorate/raft";
+import { type MemberId, toMemberId, voteResult } from "@quorate/raft";
 import type { DecodedRequest, DigestSteps, StateDigest } from "@quorate/state-machine";
 import type { MemberContext } from "../member-context.ts";
 import type { MemberPart } from "../member-part.ts";
@@ -32,6 +32,7 @@ import { foundersOf } from "./restore-evidence.ts";
 export interface CheckedMember {
   readonly hasJoined: boolean;
   propose(proposal: MemberProposal): void;
+  successors(): readonly MemberId[];
 }
 
 /** How long a connected peer may take longer than this member to hash. */
@@ -319,16 +320,11 @@ export class CorruptionCheck implements MemberPart {
 
   #handOverLeadership(): void {
     const { raft } = this.#context;
-    const { configuration, leadership } = raft.status();
-    if (leadership === undefined || leadership.transferTarget !== undefined) return;
-    const target = leadership.followers.find(
-      ({ id, isRecentlyActive }) =>
-        isRecentlyActive &&
-        configuration.voters.includes(id) &&
-        !this.#accused.includes(id) &&
-        !this.#isAlarmed(id),
-    );
-    if (target !== undefined) raft.transferLeadership(target.id);
+    if (raft.status().leadership?.transferTarget !== undefined) return;
+    const target = this.#member
+      .successors()
+      .find((id) => !this.#accused.includes(id) && !this.#isAlarmed(id));
+    if (target !== undefined) raft.transferLeadership(target);
   }
 
   #now(): { readonly atMillis: number; readonly compactRevision: number } {

@@ -2,6 +2,7 @@ import type { SoftState } from "@quorate/raft";
 import type { Saturation } from "../leases/saturation.ts";
 import type { MemberContext } from "../member-context.ts";
 import type { MemberPart } from "../member-part.ts";
+import { rankSuccessors } from "./successors.ts";
 
 /**
  * Notices when a leader's machine is in trouble.
@@ -43,18 +44,15 @@ export class LeaderHealth implements MemberPart {
 
   #transferLeadership(syncMillis: number): void {
     const { raft, logger, timing } = this.#context;
-    const { configuration, leadership } = raft.status();
-    if (leadership === undefined || leadership.transferTarget !== undefined) return;
-    const [target] = leadership.followers
-      .filter(({ id, isRecentlyActive }) => isRecentlyActive && configuration.voters.includes(id))
-      .sort((a, b) => this.#saturation.delayMillisOf(a.id) - this.#saturation.delayMillisOf(b.id));
-    if (target === undefined) return;
-    const paceMillis = timing.tickMillis + this.#saturation.delayMillisOf(target.id);
+    const status = raft.status();
+    const [target] = rankSuccessors(status, this.#saturation);
+    if (target === undefined || status.leadership?.transferTarget !== undefined) return;
+    const paceMillis = timing.tickMillis + this.#saturation.delayMillisOf(target);
     if (syncMillis < 2 * timing.electionTicks * paceMillis) return;
     logger.warn("disk is stuck; handing leadership over", {
-      to: target.id.toString(16),
+      to: target.toString(16),
       "sync-millis": syncMillis,
     });
-    raft.transferLeadership(target.id);
+    raft.transferLeadership(target);
   }
 }
