@@ -6,8 +6,8 @@ const felt = (fields: Partial<Felt> = {}): Felt => {
   return { shares: {}, hosts: {}, gone: {}, lost: [], blamed: [], blind: [], ...fields };
 };
 const share = (percent: number): Felt => felt({ shares: { "proxy reads": percent } });
-const gone = (seconds: number, isGone = true): Felt =>
-  felt({ gone: { lock: { seconds, isGone } } });
+const gone = (seconds: number, isGone = true, ttlSeconds = 5): Felt =>
+  felt({ gone: { lock: { seconds, isGone, ttlSeconds } } });
 const lost = felt({ lost: ["lock"] });
 const blamed = felt({ blamed: ["c1"] });
 const blamedWith = (percent: number, host = "c1"): Felt => {
@@ -23,6 +23,8 @@ for (const [what, subject, peer, fails] of [
   ["a dead lock that stays twice as long", gone(30), gone(15), false],
   ["a dead lock that stays 11 s longer", gone(16), gone(5), true],
   ["a dead lock that stays three times as long, but only 10 s longer", gone(15), gone(5), false],
+  ["a dead lock that stays 10 s beyond its TTL", gone(25, true, 15), gone(5, true, 15), false],
+  ["a dead lock that stays 11 s beyond its TTL", gone(26, true, 15), gone(5, true, 15), true],
   ["a dead lock that never goes", gone(60, false), gone(15), true],
   ["a dead lock that never goes on either", gone(90, false), gone(40, false), false],
   ["a loss where the other has none", lost, felt(), true],

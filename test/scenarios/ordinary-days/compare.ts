@@ -9,6 +9,7 @@
 export interface Gone {
   readonly seconds: number;
   readonly isGone: boolean;
+  readonly ttlSeconds: number;
 }
 
 /** What the users of one play have felt. */
@@ -69,7 +70,9 @@ function findWorse(subject: Felt, peer: Felt): string[] {
   for (const [name, own] of Object.entries(subject.gone)) {
     const other = peer.gone[name];
     if (other?.isGone !== true) continue;
-    const limit = Math.max(other.seconds * margins.goneFactor, other.seconds + margins.goneSeconds);
+    // A lease that ends within its TTL has only missed renewals before the death.
+    const dueSeconds = Math.max(other.seconds, own.ttlSeconds);
+    const limit = Math.max(other.seconds * margins.goneFactor, dueSeconds + margins.goneSeconds);
     if (own.seconds > limit)
       worse.push(`the dead ${name} stays ${describeGone(own)}, against ${describeGone(other)}`);
   }

@@ -27,6 +27,7 @@ interface ModestClient extends Client {
 export interface Mortal extends Client {
   /** Seconds after the troubles begin. */
   readonly diesAfter: number | undefined;
+  readonly ttlSeconds: number;
 }
 
 interface Job extends Client {
@@ -51,7 +52,7 @@ interface SlowReader extends Client {
 
 export interface Plan {
   readonly modest: readonly ModestClient[];
-  readonly holders: readonly (Mortal & { readonly ttlSeconds: number })[];
+  readonly holders: readonly Mortal[];
   readonly instances: readonly Mortal[];
   readonly job: Job | undefined;
   readonly slowReader: SlowReader | undefined;
@@ -71,6 +72,9 @@ type Clients = Omit<Plan, "troubles">;
 export const modestHosts = ["c1", "c2", "c3"];
 
 export const proxyHost = "l1";
+
+/** The default of an agent's `--node-ttl`. */
+const nodeTtlSeconds = 15;
 
 /** @param only - The names of the troubles, in place of drawn ones. */
 export function drawPlan(seed: number, only?: readonly string[]): Plan {
@@ -98,6 +102,10 @@ function drawClients(random: SeededRandom): Clients {
     return { reads, listKeys, writes, deadlineSeconds: random.between(5, 10) };
   };
   const death = (dies: boolean) => ({ diesAfter: dies ? random.between(8, 15) : undefined });
+  const instance = (number: number, knows: Members, dies: boolean): Mortal => {
+    const names = { name: `instance-${number}`, host: `h${number}` };
+    return { ...names, knows, ...death(dies), ttlSeconds: nodeTtlSeconds };
+  };
   return {
     modest: [
       { ...client("background", "all members"), ...rates(0, 0, random.between(3, 6)) },
@@ -115,9 +123,9 @@ function drawClients(random: SeededRandom): Clients {
       ttlSeconds: random.between(10, 15),
     })),
     instances: [
-      { name: "instance-1", host: "h1", knows: "all members", ...death(false) },
-      { name: "instance-2", host: "h2", knows: drawKnown(), ...death(true) },
-      { name: "instance-3", host: "h3", knows: drawKnown(), ...death(random.chance(0.3)) },
+      instance(1, "all members", false),
+      instance(2, drawKnown(), true),
+      instance(3, drawKnown(), random.chance(0.3)),
     ],
     job: random.chance(0.4) ? drawJob(random, drawKnown()) : undefined,
     slowReader: undefined,

@@ -46,13 +46,15 @@ export function measure(journal: Journal, plan: Plan, { begin, dusk, end }: Time
   }
 
   /** What was lost in its lifetime says nothing about how soon the dead go. */
-  const judge = ({ name }: Mortal, missedAt = Infinity, givenUpAt = Infinity): void => {
+  const judge = ({ name, ttlSeconds }: Mortal, missedAt = Infinity, givenUpAt = Infinity): void => {
     const diedAt = journal
       .of<{ name: string }>("rig", "dies")
       .find((each) => each.name === name)?.at;
     if (Math.min(missedAt, givenUpAt) < (diedAt ?? end)) lost.push(name);
-    else if (diedAt !== undefined)
-      gone[name] = { seconds: (Math.min(missedAt, end) - diedAt) / 1_000, isGone: missedAt <= end };
+    else if (diedAt !== undefined) {
+      const seconds = (Math.min(missedAt, end) - diedAt) / 1_000;
+      gone[name] = { seconds, isGone: missedAt <= end, ttlSeconds };
+    }
   };
   const changes = since("the observer", journal.of<{ key: string }>("observer", "PUT", "DELETE"));
   for (const holder of plan.holders) {
