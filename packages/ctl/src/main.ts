@@ -1,33 +1,20 @@
 /** The command `quoratectl`: connects the program to its process. */
-import { getEventListeners } from "node:events";
 import { hostname, userInfo } from "node:os";
 import {
   completeWord,
   completions,
-  handleSignals,
   type Node,
   parseCommandLine,
   versionLine,
 } from "@quorate/program";
 import { frequentCommands } from "./frequent-commands.ts";
 import type { Context } from "./program/context.ts";
-import { exitCodes } from "./program/failure.ts";
 import { globalFlags } from "./program/global-flags.ts";
+import { listenForInterruption } from "./program/interruption.ts";
 import { runProgram } from "./program/program.ts";
 import { guardStream } from "./program/standard-streams.ts";
 
-const interruption = new AbortController();
-handleSignals({
-  stop: (signal) => {
-    // A command that forwards signals to a child program has its own listener, and handles them
-    // itself.
-    if (process.listenerCount(signal) > 1) return;
-    // A command that has to clean up listens for the abort. A second Ctrl-C exits at once.
-    const isHandled = getEventListeners(interruption.signal, "abort").length > 0;
-    if (interruption.signal.aborted || !isHandled) process.exit(exitCodes.interrupted);
-    interruption.abort();
-  },
-});
+const interruption = listenForInterruption();
 const stdout = guardStream(process.stdout);
 const stderr = guardStream(process.stderr);
 
@@ -52,11 +39,11 @@ async function main(words: readonly string[]): Promise<void> {
       return process.stdin;
     },
     environment: process.env,
-    signal: interruption.signal,
+    signal: interruption,
     now: Date.now,
     userName,
     ask: async (question) => (await prompts()).ask(question),
-    askSecret: async (question) => (await prompts()).askSecret(question, interruption.signal),
+    askSecret: async (question) => (await prompts()).askSecret(question, interruption),
     version: () => versionLine,
   });
 }

@@ -3,6 +3,7 @@ import { type Client, compare, EtcdError, op, type Operation } from "@quorate/cl
 import { counted } from "@quorate/operations";
 import { codeOf } from "@quorate/platform";
 import type { Context } from "../program/context.ts";
+import { cleanUpAtInterruption } from "../program/interruption.ts";
 import type { Change } from "./import-plan.ts";
 
 /** A batch stays within the default limits of a transaction: 128 operations and 1.5 MiB. */
@@ -31,6 +32,7 @@ export async function applyChanges(
 ): Promise<void> {
   const { output, signal } = context;
   const client = await context.client();
+  using _cleanUp = cleanUpAtInterruption(signal);
   let done = 0;
   const write = async (batch: readonly Change[]): Promise<void> => {
     signal.throwIfAborted();

@@ -7,6 +7,7 @@ import { counted, sizeText } from "@quorate/operations";
 import { codeOf, messageOf } from "@quorate/platform";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
+import { cleanUpAtInterruption } from "../program/interruption.ts";
 import { type Export, idOf, type Pair } from "./export-file.ts";
 import { readExport } from "./import.ts";
 import { KeyHistory } from "./key-history.ts";
@@ -93,6 +94,7 @@ async function readFiles(
   prefix: Uint8Array,
   { backup, oldData = "", oldWalDir = join(oldData, "wal") }: SourceFlags,
 ): Promise<Omit<Export, "prefix">> {
+  using _cleanUp = cleanUpAtInterruption(signal);
   let state = backup ? "Checking the backup" : "Copying the data";
   const query = {
     prefix,

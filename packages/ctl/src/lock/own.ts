@@ -16,6 +16,7 @@ import { runChild } from "../program/child.ts";
 import type { Context } from "../program/context.ts";
 import { printResult, wireForm } from "../program/etcdctl-output.ts";
 import { Failure } from "../program/failure.ts";
+import { cleanUpAtInterruption } from "../program/interruption.ts";
 
 interface Claim {
   /** The claim's name in messages, such as `the lock "jobs/nightly"`. */
@@ -113,6 +114,7 @@ async function own(context: Context, { what, ttlSeconds, command, acquire }: Cla
   const marginMillis = ttlSeconds * 250;
   const graceMillis = ttlSeconds * 200;
   const session = await openSession(client, { ttlSeconds, marginMillis });
+  using _cleanUp = cleanUpAtInterruption(signal);
   try {
     const ownership = await output.withProgress(
       () => `Waiting for ${what}`,

@@ -7,7 +7,7 @@ import type { Output, TextSink } from "./output.ts";
 export interface Context {
   readonly output: Output;
   readonly input: Input;
-  /** Aborts on Ctrl-C. */
+  /** Aborts on Ctrl-C. A command that has to clean up says so with `cleanUpAtInterruption`. */
   readonly signal: AbortSignal;
   readonly globals: GlobalValues;
   /** The folder of `quoratectl init`, if the profile is root's in it. */

@@ -12,6 +12,7 @@ import { Calls, drain, firstAddress, PortWatch, stopMillisOf } from "@quorate/re
 import { runChild } from "../program/child.ts";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
+import { echoMillis } from "../program/interruption.ts";
 import { type DescribedInstance, describeInstance } from "../services/described-instance.ts";
 import type { InstanceFlags } from "../services/flags.ts";
 import { Registration } from "./registration.ts";
@@ -26,8 +27,6 @@ export interface RunFlags extends InstanceFlags {
 
 const stoppingSignals = ["SIGINT", "SIGTERM", "SIGQUIT"] as const;
 const passedSignals = ["SIGHUP", "SIGUSR1", "SIGUSR2", "SIGWINCH"] as const;
-/** npx passes on the Ctrl-C that the terminal has sent too. Within this time, they count as one. */
-const echoMillis = 1_000;
 
 /** Runs a program, and keeps it registered while it is healthy. */
 export async function run(

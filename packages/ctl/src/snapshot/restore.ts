@@ -10,6 +10,7 @@ import { counted } from "@quorate/operations";
 import { NodeFileSystem } from "@quorate/platform";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
+import { cleanUpAtInterruption } from "../program/interruption.ts";
 
 /** Flags of `quoratectl snapshot restore`. */
 export interface RestoreFlags extends Partial<Record<MemberFlag, string | undefined>> {
@@ -32,6 +33,7 @@ export async function restore(
   const server = newMemberOf(flags);
   if (typeof server === "string") throw new Failure("badArguments", server);
   const { dataDirectory } = server.member;
+  using _cleanUp = cleanUpAtInterruption(signal);
   let notedVersions = 0;
   try {
     const restored = await restoreSnapshot({

@@ -3,6 +3,7 @@ import { sizeText } from "@quorate/operations";
 import { askStatus } from "../member/members.ts";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
+import { cleanUpAtInterruption } from "../program/interruption.ts";
 import { whyOtherStore } from "../program/init-folder.ts";
 import { replaceFile } from "../program/replace-file.ts";
 
@@ -31,6 +32,7 @@ export async function save(
       yield chunk;
     }
   }
+  using _cleanUp = cleanUpAtInterruption(signal);
   await output.withProgress(
     () => `${sizeText(bytes)} received from ${endpoint}`,
     () => replaceFile(path, chunks()),

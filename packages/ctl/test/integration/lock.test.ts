@@ -119,6 +119,23 @@ test("the command does not outlive a quoratectl that is killed", async () => {
   assert.equal((await leader.end()).code, "SIGKILL");
 });
 
+test("Ctrl-C frees a lock and a waiter's place, also if npx repeats it", async () => {
+  const count = async (): Promise<number> =>
+    (await ok("get interrupted/ --prefix --keys-only")).match(/interrupted/g)?.length ?? 0;
+  await using holder = start("lock", "interrupted", "--ttl=600");
+  await holder.output(/interrupted/);
+  await using waiter = start("lock", "interrupted", "--ttl=600");
+  await until(60_000, "the waiter", async () => (await count()) === 2 || undefined);
+  waiter.signal("SIGINT");
+  assert.equal((await waiter.end()).code, 130);
+  assert.equal(await count(), 1);
+  // Two of one signal could merge.
+  holder.signal("SIGINT");
+  holder.signal("SIGTERM");
+  assert.equal((await holder.end()).code, 0);
+  assert.equal(await count(), 0);
+});
+
 test("a leader without a command resigns at Ctrl-C, and a listener sees each leader", async () => {
   const first = new AbortController();
   const rest = new AbortController();
