@@ -12,8 +12,9 @@ const root = join(import.meta.dirname, "../..");
 test("the package depends on exactly what its bundle imports", () => {
   const imported = globSync(join(root, "dist/*.{js,cjs}")).flatMap(importsOf).filter(isPackage);
   const packages = imported.map((each) => /^(@[^/]+\/)?[^/]+/.exec(each)?.[0]);
-  // The package debug tries this one, and does without it.
-  const needed = packages.filter((name) => name !== "supports-color");
+  // The packages debug and ws try these, and do without them.
+  const optional = ["supports-color", "bufferutil", "utf-8-validate"];
+  const needed = packages.filter((name = "") => !optional.includes(name));
   assert.deepEqual(new Set(needed), new Set(Object.keys(manifest.dependencies)));
 });
 
