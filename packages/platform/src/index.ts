@@ -25,7 +25,7 @@ export { NodeClock, NodeTimers } from "./node/node-time.ts";
 export { readSocket } from "./node/read-socket.ts";
 export { systemReason } from "./node/system-reason.ts";
 export { unexpandedProblem } from "./node/unexpanded.ts";
-export { startWithSmallHeap, tuneV8 } from "./node/v8-settings.ts";
+export { collectGarbage, startWithSmallHeap, tuneV8 } from "./node/v8-settings.ts";
 export { noopCounter, noopGauge, noopHistogram, noopLogger } from "./noop.ts";
 export { type PlainSettings, plainSettings } from "./plain-settings.ts";
 export type { Random } from "./random.ts";

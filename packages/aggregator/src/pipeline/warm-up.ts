@@ -4,7 +4,7 @@
  *
  * Synthetic scrapes go through separate logs, which have no files and no receivers.
  */
-import { nextTurn, noopLogger } from "@quorate/platform";
+import { collectGarbage, nextTurn, noopLogger } from "@quorate/platform";
 import {
   applyChanges,
   CompiledRules,
@@ -53,6 +53,9 @@ export async function warmUp(
   const counter = dependencies.counter?.createEmpty();
   const scratch = new Scratch();
   for (let left = logs; left > 0; left--) {
+    // The earlier logs have filled the heap. Collecting them discards code that was compiled for
+    // them, which must not happen in the first real scrape.
+    if (left === 1) collectGarbage("regular");
     const log = await Log.open(
       { ...options, dataDirectory: undefined },
       { ...dependencies, logger: noopLogger, currentConfig: () => config },
