@@ -160,7 +160,7 @@ async function readSite(): Promise<Router> {
 
 async function start(dependencies: ConsoleDependencies, onExit: () => void): Promise<Running> {
   const { rpc, tls, dataDirectory, timers, logger } = dependencies;
-  const program = builtFile("quoratectl.cjs");
+  const program = builtFile("bin/quoratectl.js");
   const { spawn } = await import("node:child_process");
   // A container may have nothing else that can be written.
   const folder = await mkdtemp(join(tmpdir(), "quorate-")).catch(() =>
@@ -175,12 +175,14 @@ async function start(dependencies: ConsoleDependencies, onExit: () => void): Pro
   const words = Object.entries(flags).flatMap(([name, value]) =>
     value ? `--${name}=${value}` : [],
   );
+  const { HOME, XDG_CACHE_HOME, NODE_COMPILE_CACHE } = process.env;
+  const compileCache = { HOME, XDG_CACHE_HOME, NODE_COMPILE_CACHE };
   // No variable may name a user for it. It ends when its input does, also if the member is killed.
   const child = spawn(
     process.execPath,
     [`--max-old-space-size=${heapMebibytes}`, program, "console", ...words],
     // Without --trusted-ca-file, the member's own file may have the CA, or be signed by itself.
-    { env: { TMPDIR: folder, NODE_EXTRA_CA_CERTS: tls?.certFile } },
+    { env: { ...compileCache, TMPDIR: folder, NODE_EXTRA_CA_CERTS: tls?.certFile } },
   );
   const stop = async (): Promise<void> => {
     child.kill("SIGKILL");
