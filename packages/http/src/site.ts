@@ -27,7 +27,7 @@ const contentPolicy = [
 export async function siteRoutes(folder: string): Promise<readonly Route[]> {
   const routes = files.map(async ([path, name, type]) => {
     const plain = await readFile(join(folder, name));
-    const packed = gzipSync(plain);
+    let packed: Buffer | undefined;
     const etag = `W/"${createHash("sha256").update(plain).digest("base64url")}"`;
     return route({
       methods: ["GET"],
@@ -44,7 +44,7 @@ export async function siteRoutes(folder: string): Promise<readonly Route[]> {
           Vary: "Accept-Encoding",
           ...(isPacked && { "Content-Encoding": "gzip" }),
         });
-        response.end(isKnown ? undefined : isPacked ? packed : plain);
+        response.end(isKnown ? undefined : isPacked ? (packed ??= gzipSync(plain)) : plain);
       },
     });
   });
