@@ -88,6 +88,23 @@
  *                      the scrapes in d54901d7.test.ts; no receiver has accepted anything
  * checkpoint/          an aggregator in the same state, after it has stopped
  * ```
+ *
+ * In `413b7def.tgz`, all but `checkpoint/` is from killed processes too:
+ *
+ * ```text
+ * member/              the rules in thinned-scrapes.ts, the keys of both aggregators, the timing of
+ *                      readers, a token that lasts an hour, and a check with sealed secrets. Of three
+ *                      instances of `quoratectl run`, one has a weight, one is steered and in
+ *                      maintenance, and one has left only its service's witness
+ * responses.json       what an agent returned for those three
+ * secrets.json         the secret of the management token
+ * journal/             an aggregator's log in version 5, of the scrapes in thinned-scrapes.ts. It has
+ *                      learnt types, a standby, an output that awaits its marker, a thinned sample that
+ *                      is the last of its series, and queued samples of an HA pair of Prometheus
+ *                      servers. `usual-savings.json` has one rule
+ * checkpoint/          an aggregator in the same state, after it has stopped
+ * received.json        what the receiver had accepted from each of the two before it failed
+ * ```
  */
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";

@@ -137,6 +137,8 @@ export class Receiver implements AsyncDisposable {
   /** The first sample out of order in each request that was rejected. */
   readonly rejected: string[] = [];
   readonly #server = createServer((request, response) => {
+    // An aggregator to which a Prometheus writes asks whether its receiver is that Prometheus.
+    if (request.method === "GET") return void response.writeHead(404).end();
     const respond = (body: Buffer): void => {
       const isLater = request.headers["content-type"]?.includes(".v2.");
       const [status, text] = isLater ? [415, ""] : this.take(body);
