@@ -113,7 +113,10 @@ async function servePods(t: TestContext, port: number): Promise<object> {
   const server = createServer((_, response) =>
     response
       .setHeader("content-type", "text/plain")
-      .end(`requests_total ${requestsNow()}\nconnections 50\n`),
+      .end(
+        `# TYPE requests_total counter\nrequests_total ${requestsNow()}\n` +
+          "# TYPE connections gauge\nconnections 50\n",
+      ),
   ).listen(port, "127.0.0.1");
   t.after(() => server.close().closeAllConnections());
   await once(server, "listening");
