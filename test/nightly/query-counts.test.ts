@@ -44,7 +44,7 @@ async function fill(url: string, pods: Readonly<Record<string, number>>): Promis
     .flatMap((each) => seriesOf(...each))
     .join("\n");
   assert.ok((await fetch(`${url}/api/v1/import`, { method: "POST", body })).ok);
-  assert.ok((await fetch(`${url}/internal/force_flush`)).ok);
+  assert.ok((await fetch(`${url}/internal/force_flush`, { method: "POST" })).ok);
 }
 
 /** How often each metric without a known reader was queried; undefined if that is not counted. */

@@ -40,7 +40,7 @@ export async function startVictoriaMetrics(
     url,
     flush: async () => {
       const signal = AbortSignal.timeout(waitMillis);
-      const response = await fetch(`${url}/internal/force_flush`, { signal });
+      const response = await fetch(`${url}/internal/force_flush`, { method: "POST", signal });
       assert.ok(response.ok, await response.text());
     },
     [Symbol.asyncDispose]: async () => {
