@@ -14,6 +14,7 @@
  */
 import { mkdtemp, rm } from "node:fs/promises";
 import type { IncomingMessage, ServerResponse } from "node:http";
+import { getCompileCacheDir } from "node:module";
 import { builtFile, type Logger, messageOf, type Timer, type Timers } from "@quorate/platform";
 import { setPriority, tmpdir } from "node:os";
 import { join } from "node:path";
@@ -175,14 +176,17 @@ async function start(dependencies: ConsoleDependencies, onExit: () => void): Pro
   const words = Object.entries(flags).flatMap(([name, value]) =>
     value ? `--${name}=${value}` : [],
   );
-  const { HOME, XDG_CACHE_HOME, NODE_COMPILE_CACHE } = process.env;
-  const compileCache = { HOME, XDG_CACHE_HOME, NODE_COMPILE_CACHE };
+  const env = {
+    TMPDIR: folder,
+    NODE_COMPILE_CACHE: getCompileCacheDir(),
+    // Without --trusted-ca-file, the member's own file may have the CA, or be signed by itself.
+    NODE_EXTRA_CA_CERTS: tls?.certFile,
+  };
   // No variable may name a user for it. It ends when its input does, also if the member is killed.
   const child = spawn(
     process.execPath,
     [`--max-old-space-size=${heapMebibytes}`, program, "console", ...words],
-    // Without --trusted-ca-file, the member's own file may have the CA, or be signed by itself.
-    { env: { ...compileCache, TMPDIR: folder, NODE_EXTRA_CA_CERTS: tls?.certFile } },
+    { env },
   );
   const stop = async (): Promise<void> => {
     child.kill("SIGKILL");
