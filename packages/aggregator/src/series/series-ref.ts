@@ -84,6 +84,15 @@ export function isMetricName(bytes: DataView, label: number): boolean {
   return hasName(bytes, label, metricName);
 }
 
+/**
+ * The offset of the label `__name__`, which the series must have. It is nearly always the first:
+ * only names that begin with a capital or a digit sort before it.
+ */
+export function findMetricName({ bytes, begin }: SeriesRef): number {
+  while (!isMetricName(bytes, begin)) begin = fieldEnd(bytes, begin);
+  return begin;
+}
+
 /** Whether the label at offset `label` is named `name`. */
 export function isPlainName(bytes: DataView, label: number): boolean {
   return hasName(bytes, label, plainName);
@@ -97,9 +106,9 @@ export function isInstance(bytes: DataView, label: number): boolean {
 function hasName(bytes: DataView, label: number, name: DataView): boolean {
   const begin = contentOf(bytes, label);
   if (bytes.getInt32(begin, true) !== name.getInt32(0, true)) return false;
-  // The lengths are equal. All these names have an even length, so compare two bytes at a time.
-  for (let at = name.getUint8(1); at > 2; at -= 2)
-    if (bytes.getUint16(begin + at, true) !== name.getUint16(at, true)) return false;
+  // The lengths are equal, so the rest can be compared from the end.
+  for (let at = name.byteLength - 4; at > 0; at -= 4)
+    if (bytes.getInt32(begin + at, true) !== name.getInt32(at, true)) return false;
   return true;
 }
 

@@ -25,7 +25,7 @@ import { maxLabelBytes, type SeriesIndex } from "../../series/series-index.ts";
 import {
   contentOf,
   fieldEnd,
-  isMetricName,
+  findMetricName,
   isPlainName,
   labelAt,
   type SeriesRef,
@@ -182,7 +182,8 @@ export class Selector {
     atMillis: number,
     labelIds?: Int32Array,
   ): Selection {
-    const metric = this.#metricOf(series);
+    const metricBegin = findMetricName(series);
+    const metric = this.#metricOf(series, metricBegin);
     const { id, scope, selections } = this.#numberedScope(metric, atMillis);
     const number = typeNumber(type);
     if (scope.isEmpty) {
@@ -191,7 +192,9 @@ export class Selector {
     const known = type ?? this.#types.typeOf(series.tenant, metric.name);
     key[0] = id;
     key[1] = (number << 8) | typeNumber(known);
-    const length = 2 + ((labelIds && this.#recall(labelIds)) ?? this.#classify(series, labelIds));
+    const count =
+      (labelIds && this.#recall(labelIds)) ?? this.#classify(series, metricBegin, labelIds);
+    const length = 2 + count;
     return (
       this.#selections.get(keyBytes, 0, 4 * length) ??
       this.#selections.add(
@@ -205,7 +208,7 @@ export class Selector {
 
   /** Lets the types learn from the name of a series, as {@link Selector.select} does. */
   notice(series: SeriesRef): void {
-    this.#metricOf(series);
+    this.#metricOf(series, findMetricName(series));
   }
 
   /**
@@ -234,18 +237,32 @@ export class Selector {
   }
 
   /**
-   * Writes the class of each label into `key`, computed from its bytes.
+   * Writes the class of each label into `key`, computed from its bytes. A class is a number, never
+   * 0, shared by all values of a label that no rule tells apart.
    * @returns The number of labels.
    */
-  #classify({ bytes, begin, end }: SeriesRef, labelIds: Int32Array | undefined): number {
+  #classify(
+    { bytes, begin, end }: SeriesRef,
+    metricBegin: number,
+    labelIds: Int32Array | undefined,
+  ): number {
     let count = 0;
-    if (isMetricName(bytes, begin)) {
+    if (begin === metricBegin) {
       key[2 + count++] = nameClass;
       begin = fieldEnd(bytes, begin);
     }
     for (let at = begin; at < end; count++) {
       const next = fieldEnd(bytes, at);
-      key[2 + count] = this.#classOf(bytes, at, next, count);
+      const nameBegin = contentOf(bytes, at);
+      // The interner needs four bytes or more, so the tag after the label name is included.
+      const nameEnd = fieldEnd(bytes, nameBegin) + 1;
+      const { id, isRead } =
+        this.#labelNames.get(bytes, nameBegin, nameEnd, count) ??
+        this.#labelNames.add(bytes, nameBegin, nameEnd, {
+          id: 1 + this.#labelNames.size,
+          isRead: this.#rules.reads(labelAt(bytes, at, next).name),
+        });
+      key[2 + count] = isRead ? this.#classOf(id, bytes, at, next, count) : id;
       at = next;
     }
     for (let place = 0; labelIds !== undefined && place < count; place++) {
@@ -255,12 +272,8 @@ export class Selector {
     return count;
   }
 
-  #metricOf(series: SeriesRef): MetricRules {
+  #metricOf(series: SeriesRef, begin: number): MetricRules {
     const { bytes, end } = series;
-    let begin = series.begin;
-    // `__name__` is nearly always the first label: only names with a capital or digit first sort
-    // before it.
-    while (!isMetricName(bytes, begin)) begin = fieldEnd(bytes, begin);
     const nameEnd = fieldEnd(bytes, begin);
     const named =
       this.#names.get(bytes, begin, nameEnd) ??
@@ -301,18 +314,8 @@ export class Selector {
     return numbered;
   }
 
-  /** The class of a label: a number, never 0, shared by all its values that no rule tells apart. */
-  #classOf(bytes: DataView, begin: number, end: number, place: number): number {
-    const nameBegin = contentOf(bytes, begin);
-    // The interner needs four bytes or more, so the tag after the label name is included.
-    const nameEnd = fieldEnd(bytes, nameBegin) + 1;
-    const { id, isRead } =
-      this.#labelNames.get(bytes, nameBegin, nameEnd, place) ??
-      this.#labelNames.add(bytes, nameBegin, nameEnd, {
-        id: 1 + this.#labelNames.size,
-        isRead: this.#rules.reads(labelAt(bytes, begin, end).name),
-      });
-    if (!isRead) return id;
+  /** The class of a label that a rule reads. @param id - The number of its name. */
+  #classOf(id: number, bytes: DataView, begin: number, end: number, place: number): number {
     const known = this.#labelClasses.get(bytes, begin, end, place);
     if (known !== undefined) return known;
     const { name, value } = labelAt(bytes, begin, end);

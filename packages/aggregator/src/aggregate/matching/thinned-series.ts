@@ -30,8 +30,8 @@ import { maxLabelBytes } from "../../series/series-index.ts";
 import {
   contentOf,
   fieldEnd,
+  findMetricName,
   isInstance,
-  isMetricName,
   labelAt,
   SeriesRef,
 } from "../../series/series-ref.ts";
@@ -173,8 +173,9 @@ export class ThinnedSeries {
     };
   }
 
-  #nameOf({ bytes, begin }: SeriesRef): Name {
-    while (!isMetricName(bytes, begin)) begin = fieldEnd(bytes, begin);
+  #nameOf(series: SeriesRef): Name {
+    const { bytes } = series;
+    const begin = findMetricName(series);
     const end = fieldEnd(bytes, begin);
     const { names } = this.#caches;
     const known = names.get(bytes, begin, end);
