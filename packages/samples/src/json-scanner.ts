@@ -9,6 +9,8 @@ const zero = 0x30;
 const backslash = 0x5c;
 /** The bytes that open an object and a list. The byte that closes each is higher by 2. */
 export const brackets = { object: 0x7b, list: 0x5b } as const;
+/** The digits of the largest number of 64 bits. Reading in place ends after them. */
+const maxNumeral = 20;
 /** The powers of ten that a double holds exactly. */
 const powersOfTen = Float64Array.from({ length: 23 }, (_, power) => Number(`1e${power}`));
 
@@ -175,7 +177,8 @@ export class JsonScanner {
     let at = begin;
     let value = 0;
     let low = 0;
-    for (const last = this.length - 4; at <= last; at += 4) {
+    const limit = begin + maxNumeral;
+    for (const last = Math.min(this.length - 4, limit); at <= last; at += 4) {
       const digits = this.view.getInt32(at, true) ^ 0x30303030;
       if (((digits | (digits + 0x06060606)) & 0xf0f0f0f0) !== 0) break;
       const pairs = (Math.imul(digits, 10) + (digits >>> 8)) & 0x00ff00ff;
@@ -183,7 +186,7 @@ export class JsonScanner {
       value = value * 1e4 + four;
       low = (Math.imul(low, 1e4) + four) | 0;
     }
-    for (let digit; (digit = (bytes[at] ?? 0) ^ zero) < 10; at++) {
+    for (let digit; (digit = (bytes[at] ?? 0) ^ zero) < 10 && at <= limit; at++) {
       value = value * 10 + digit;
       low = (Math.imul(low, 10) + digit) | 0;
     }
@@ -204,11 +207,16 @@ export class JsonScanner {
     const begin = sign < 0 ? first + 1 : first;
     let at = begin;
     let digits = 0;
-    for (let digit; (digit = (bytes[at] ?? 0) ^ zero) < 10; at++) digits = digits * 10 + digit;
+    for (let digit; (digit = (bytes[at] ?? 0) ^ zero) < 10 && at - begin <= maxNumeral; at++)
+      digits = digits * 10 + digit;
     if (!this.#isNumeral(begin, at)) return NaN;
     let places = 0;
     if (bytes[at] === 0x2e) {
-      for (let digit; (digit = (bytes[++at] ?? 0) ^ zero) < 10; places++)
+      for (
+        let digit;
+        (digit = (bytes[++at] ?? 0) ^ zero) < 10 && places < powersOfTen.length;
+        places++
+      )
         digits = digits * 10 + digit;
       if (places === 0 || places >= powersOfTen.length) return NaN;
     }
@@ -219,11 +227,19 @@ export class JsonScanner {
     return Number(this.#bytes.toString("latin1", first, at));
   }
 
-  /** Reads any value, as a node that knows its path. */
+  /**
+   * Reads any value, as a node that knows its path. A string that {@link plainText} could read is cut
+   * once it is too long for a number, since only an error will show it.
+   */
   node(): JsonNode {
+    const bytes = this.#bytes;
+    this.#skipSpace();
     const begin = this.#at;
-    this.skip();
-    const value: unknown = JSON.parse(this.#bytes.toString("utf8", begin, this.#at));
+    const isPlain = this.plainText() !== undefined;
+    if (!isPlain) this.skip();
+    const value: unknown = isPlain
+      ? bytes.toString("utf8", begin + 1, Math.min(this.#at - 1, begin + 2 * this.#maxDigits))
+      : JSON.parse(bytes.toString("utf8", begin, this.#at));
     let node = new JsonNode(value, this.#what);
     for (let depth = 1; depth <= this.#depth; depth++)
       node = new JsonNode(value, node, this.#path[depth]);
@@ -289,9 +305,11 @@ export class JsonScanner {
     return at;
   }
 
-  /** Whether the digits from `begin` to `end` are 1 to 20, without a needless leading zero. */
+  /** Whether the digits from `begin` to `end` are few enough, without a needless leading zero. */
   #isNumeral(begin: number, end: number): boolean {
-    return end === begin + 1 || (end > begin && end - begin <= 20 && this.#bytes[begin] !== zero);
+    return (
+      end === begin + 1 || (end > begin && end - begin <= maxNumeral && this.#bytes[begin] !== zero)
+    );
   }
 
   #skipSpace(): number {
