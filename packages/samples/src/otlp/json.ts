@@ -36,7 +36,10 @@ export function toProtobuf(
   }
   // `parseJson` says what is wrong with the syntax or the size. It also settles what senders rarely
   // write: a byte order mark, bytes that are not UTF-8, and a name twice, of which the last counts.
-  return convert(Buffer.from(parseJson(bytes, title, budget).toText()));
+  const parsed = parseJson(bytes, title, budget);
+  // This refuses what is no object, before it is written again.
+  parsed.get("resourceMetrics");
+  return convert(Buffer.from(parsed.toText()));
 }
 
 // Hot: runs for every value of OTLP in JSON.
