@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { connect } from "@quorate/client";
-import { startMemberInProcess } from "../../../test/support/member-in-process.ts";
+import { startMemberInProcess } from "../../../../test/support/member-in-process.ts";
 
 test("a mistake in a form, or a missing permission, is named with the way on", async () => {
   await using cluster = await startMemberInProcess(["--bcrypt-cost=4"]);

@@ -4,7 +4,7 @@ import { createHash } from "node:crypto";
 import { test } from "node:test";
 import { connect, prefixEnd } from "@quorate/client";
 import type { AccessView, TokensPage } from "@quorate/console";
-import { startMemberInProcess } from "../../../test/support/member-in-process.ts";
+import { startMemberInProcess } from "../../../../test/support/member-in-process.ts";
 
 test("only root changes users and tokens or gets a backup, also where the store signs its tokens", async () => {
   const jwt = `--auth-token=jwt,sign-method=HS256,priv-key=${import.meta.filename}`;
