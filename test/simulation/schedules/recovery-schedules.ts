@@ -49,6 +49,21 @@ export const recoverySchedules: readonly Schedule[] = [
     },
   },
   {
+    name: "the store is put back to a copy in which rows have leases that have ended since",
+    rows: ["R2", "R3"],
+    plan: { workloads: [], probeMillis: 0 },
+    script: async (stage) => {
+      const { world, anyone } = stage;
+      const { expectRight } = await startHolders(stage);
+      const copy = world.machines.map(({ files }) => files.image());
+      for (const id of await anyone.lease.list()) await anyone.lease.revoke(id);
+      await expectRight();
+      world.replaceStore(copy);
+      for (const machine of world.machines) machine.start();
+      await expectRight();
+    },
+  },
+  {
     name: "idle connections are forgotten on the way, and nobody is told",
     rows: ["V4"],
     plan: { workloads: [], probeMillis: 0 },
