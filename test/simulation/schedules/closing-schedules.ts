@@ -1,7 +1,7 @@
 /**
- * A situation for each reason for which a window waits. Two senders write a gauge each, through a
- * router of their own, and every sum must have both. Times are in seconds; windows have 2, and the
- * lateness is 3.
+ * A situation for each reason for which a window waits. Senders write a gauge each, the first two
+ * through a router of their own, and every sum must have all. Times are in seconds; windows have 2,
+ * and the lateness is 3.
  */
 import { SimClock } from "../../support/sim/index.ts";
 
@@ -23,6 +23,8 @@ interface Sender {
   readonly reach?: (now: number) => number;
   /** The time of its first scrape. @default 0 */
   readonly since?: number;
+  /** The time of the scrape that ends its series. @default never */
+  readonly markerAt?: number;
   /** Gives it an output of its own, which cannot wait by itself before its first sample. */
   readonly service?: "mail";
   readonly sender?: "vmagent" | "collector";
@@ -34,7 +36,7 @@ interface Cast {
 }
 
 interface Situation {
-  readonly senders?: readonly [Sender, Sender];
+  readonly senders?: readonly Sender[];
   readonly events?: readonly (readonly [at: number, act: (cast: Cast) => unknown])[];
   readonly closesEarly?: boolean;
   /** The end of the last window that is judged. */
@@ -51,6 +53,10 @@ const both = (sender: Sender) => [sender, sender] as const;
 const routersDown = (from: number, until: number): NonNullable<Situation["events"]> => [
   [from, ({ routers }) => routers.forEach((router) => router.kill())],
   [until, ({ routers }) => routers.forEach((router) => router.start())],
+];
+const newShardSet: NonNullable<Situation["events"]> = [
+  [0, ({ replica }) => replica.wipe()],
+  [1, ({ replica }) => replica.start()],
 ];
 const killRouter = ({ routers }: Cast) => routers[1].kill();
 const loseReceipts = ({ routers, replica }: Cast) =>
@@ -110,6 +116,15 @@ const situations: Readonly<Record<string, Situation>> = {
     senders: [{ reach: (now) => now - 6 }, { reach: (now) => now - 6, since: 37, service: "mail" }],
     until: 40,
   },
+  // An output whose last series has ended does not wait by itself.
+  "the successor of a series, while all clocks are behind": {
+    senders: [
+      { reach: (now) => now - 6 },
+      { reach: (now) => now - 6, markerAt: 36.25, service: "mail" },
+      { reach: (now) => now - 8, since: 37, service: "mail" },
+    ],
+    until: 40,
+  },
   "senders that all fall behind, and then pause": {
     senders: [{ reach: falling }, { reach: falling, since: 31, service: "mail" }],
     until: 32,
@@ -136,10 +151,12 @@ const situations: Readonly<Record<string, Situation>> = {
   },
   "the first samples of a new shard set": {
     senders: both(pauses(1, 12)),
-    events: [
-      [0, ({ replica }) => replica.wipe()],
-      [1, ({ replica }) => replica.start()],
-    ],
+    events: newShardSet,
+    until: 10,
+  },
+  "the first samples of a new shard set, which come out of order": {
+    senders: [{ ...pauses(4, 12, 2), since: 4 }, pauses(1, 12.6)],
+    events: newShardSet,
     until: 10,
   },
 };
@@ -168,14 +185,17 @@ async function play(stage: Stage, situation: Situation): Promise<void> {
   for (const [at, act] of events)
     outsideTimers.setTimer(1_000 * (at - now()), () => void act(cast));
   await Promise.all(
-    senders.map(async ({ reach = (time) => time, since = 0, sender, service = "cart" }, place) => {
+    senders.map(async ({ reach = (time) => time, since = 0, ...rest }, place) => {
+      const { markerAt = Infinity, sender, service = "cart" } = rest;
       const labels = { __name__: "cache_hit_ratio", job: "pods", pod: `p${place}`, service };
       // A gauge is scraped twice a second, and its value is the time.
       for (let next = since + 0.25; sumAt(until + 2) === 0 && now() < until + 60;) {
         await pause(outsideTimers, 100);
         const samples = [];
-        for (let value = next; value <= reach(now()); value += 0.5)
-          samples.push({ labels, value, atMillis: zeroMillis + 1_000 * value });
+        for (let at = next; at <= Math.min(reach(now()), markerAt); at += 0.5) {
+          const value = at === markerAt ? ("stale" as const) : at;
+          samples.push({ labels, value, atMillis: zeroMillis + 1_000 * at });
+        }
         const router = [cast.routers[place], ...cast.routers].find((each) => each?.isReady);
         if (router === undefined || samples.length === 0) continue;
         const input = {
@@ -190,7 +210,8 @@ async function play(stage: Stage, situation: Situation): Promise<void> {
   );
   for (const each of [cast.replica, ...cast.routers]) each.kill();
   for (let end = 4; end <= until; end += 2) {
-    const sum = senders.filter(({ since = 0 }) => since < end).length * (end - 0.25);
+    const live = senders.filter(({ since = 0, markerAt = end }) => since < end && end <= markerAt);
+    const sum = live.length * (end - 0.25);
     stage.expect(sumAt(end) === sum, `R6: the sum at ${end} s is ${sumAt(end)}, expected ${sum}`);
   }
 }
