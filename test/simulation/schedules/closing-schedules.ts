@@ -25,7 +25,7 @@ interface Sender {
   readonly since?: number;
   /** The time of the scrape that ends its series. @default never */
   readonly markerAt?: number;
-  /** Gives it an output of its own, which cannot wait by itself before its first sample. */
+  /** Puts its series into a second output. */
   readonly service?: "mail";
   readonly sender?: "vmagent" | "collector";
 }
